@@ -154,6 +154,8 @@ internal static class AdminRpcs
         // A member must not repeat this call, because each attempt needs a number of its own.
         Stream("/restorepb.Restores/WriteChunk", null, RpcAccess.Root, ChunkWriteRequest.Parser,
             static (s, stream, c) => s.Chunks.Write(stream, c)) with { IsRepeatable = false },
+        Stream("/seedpb.Seeds/Connect", null, RpcAccess.Root, SeedConnectRequest.Parser,
+            static (s, stream, c) => s.Seeds.Connect(stream, c)) with { IsRepeatable = false },
     ];
 
     private static StreamRpc Stream<TRequest>(

@@ -24,7 +24,7 @@ internal sealed class AdminService : IAdminService
 
     private AdminService(
         ServedKeyspace served, ExposureSurvey? survey, Func<S3Folder, CancellationToken, Task<string?>> checkLocation,
-        bool hasBackupKey)
+        bool hasBackupKey, DoorHost? host)
     {
         _served = served;
         var records = new ClusterRecords(served);
@@ -45,6 +45,7 @@ internal sealed class AdminService : IAdminService
         Keyspaces = new KeyspaceAdmin(served, records, Placement, Sites, spreader, Restores, deletion, Limits);
         Listing = new KeyspaceListing(served, records);
         Kind = new KindAdmin(served, _keys);
+        Seeds = new SeedAdmin(served, host);
         Exposure = new ExposureAdmin(served, survey);
         Shards = new ShardAdmin(served, records);
         Recovery = new RecoveryAdmin(served);
@@ -85,6 +86,9 @@ internal sealed class AdminService : IAdminService
 
     /// <summary>Runs the commands of the keyspace's kind.</summary>
     public KindAdmin Kind { get; }
+
+    /// <summary>Carries the connections over which a seed file is applied.</summary>
+    public SeedAdmin Seeds { get; }
 
     /// <summary>Lists what anonymous clients can use.</summary>
     public ExposureAdmin Exposure { get; }
@@ -129,14 +133,15 @@ internal sealed class AdminService : IAdminService
     /// <param name="survey">Asks all members for their ports. Default: no member is asked.</param>
     /// <param name="checkLocation">Says why backups cannot go to a location. Default: it refuses all.</param>
     /// <param name="hasBackupKey">True if this member encrypts its backups.</param>
+    /// <param name="host">Has the doors that seed files use. Default: there are none.</param>
     public static Administration Describe(
         ExposureSurvey? survey = null, Func<S3Folder, CancellationToken, Task<string?>>? checkLocation = null,
-        bool hasBackupKey = false)
+        bool hasBackupKey = false, DoorHost? host = null)
     {
         checkLocation ??= static (_, _) => Task.FromResult<string?>("this server takes no scheduled backups");
         return new(
             AdminRpcs.Calls, AdminRpcs.Streams,
-            served => new AdminService(served, survey, checkLocation, hasBackupKey));
+            served => new AdminService(served, survey, checkLocation, hasBackupKey, host));
     }
 
     /// <summary>Returns the administration of a service's keyspace.</summary>

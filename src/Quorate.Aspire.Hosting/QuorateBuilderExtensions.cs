@@ -108,6 +108,16 @@ public static class QuorateBuilderExtensions
             member.WithEndpoint("peer", endpoint => endpoint.Port = peerPort + member.Resource.Index));
     }
 
+    /// <summary>Applies a seed file before the cluster becomes healthy.</summary>
+    /// <param name="builder">The cluster.</param>
+    /// <param name="path">The file, absolute or relative to the AppHost's project.</param>
+    public static IResourceBuilder<QuorateResource> WithSeed(
+        this IResourceBuilder<QuorateResource> builder, string path)
+    {
+        string file = FullPath(builder, path);
+        return builder.ConfigureMembers(member => member.WithEnvironment("QUORATE_SEED", file));
+    }
+
     /// <summary>Adds a connection string for Redis clients, in the form <c>HOST:PORT,...</c>.</summary>
     public static IResourceBuilder<QuorateProtocolResource> AddRedis(
         this IResourceBuilder<QuorateResource> builder, [ResourceName] string name) =>

@@ -309,6 +309,7 @@ public sealed class TestCluster : IAsyncDisposable
         {
             Name = NameOf(node),
             DataDir = _folder[NameOf(node)],
+            Seed = _options.Seed is { } seed ? Path.GetFullPath(seed) : "",
             ListenClientUrls = [NodePlace.Url(place.Etcd.Door)],
             AdvertiseClientUrls = [NodePlace.Url(place.Etcd.Clients)],
             KeyspaceListens = [.. OthersOf(place).Select(static other => new KeyspaceListen(other.Keyspace, NodePlace.Url(other.Place.Door, other.Scheme)) { IsMade = true })],
@@ -345,8 +346,10 @@ public sealed class TestCluster : IAsyncDisposable
     {
         await Task.WhenAll(_nodes.Select(static node => node.StartAsync())).ConfigureAwait(false);
         await UntilAsync(
-            () => _nodes.All(static node => node.Ready.IsCompleted), "the nodes to become ready",
-            cancellationToken).ConfigureAwait(false);
+            () => _nodes.Any(static node => node.HasEnded)
+                ? throw new InvalidOperationException($"the cluster did not start.{Environment.NewLine}{Log}")
+                : _nodes.All(static node => node.Ready.IsCompleted),
+            "the nodes to become ready", cancellationToken).ConfigureAwait(false);
     }
 
     private int Checked(int node) => node >= 0 && node < _nodes.Length

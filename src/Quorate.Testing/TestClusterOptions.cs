@@ -1,4 +1,5 @@
 using Quorate.Client;
+using Quorate.Seeding;
 
 namespace Quorate.Testing;
 
@@ -63,12 +64,19 @@ public sealed class TestClusterOptions
     /// </summary>
     public TimeSpan ElectionTimeout { get; set; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>
+    /// The path of a seed file, which is applied before the cluster has started. Enable the protocols through which the
+    /// test uses its contents. Default: null.
+    /// </summary>
+    public string? Seed { get; set; }
+
     /// <summary>Configures the clients that the cluster creates.</summary>
     public Action<QuorateClientOptions>? Client { get; set; }
 
     /// <summary>Validates the options and returns all problems. The result is empty if the options are valid.</summary>
     public IEnumerable<string> Problems()
     {
+        foreach (string problem in Seed is null ? [] : SeedFile.ProblemsOf(Seed)) { yield return problem; }
         if (Nodes is not (1 or 3 or 5)) { yield return $"Nodes is {Nodes}; it must be 1, 3 or 5."; }
         if (ElectionTimeout < TimeSpan.FromMilliseconds(50) || ElectionTimeout > TimeSpan.FromSeconds(50))
         {

@@ -44,6 +44,9 @@ internal sealed class TestNode(ServerSettings settings, IReadOnlyList<DoorPlace>
     /// <summary>Completes when it serves: it has found a leader, and caught up.</summary>
     public Task Ready => _ready.Task;
 
+    /// <summary>True if it has stopped by itself, as it does if the cluster refuses its seed.</summary>
+    public bool HasEnded => _run is { IsCompleted: true };
+
     /// <summary>Starts it. Ends when clients can connect.</summary>
     /// <exception cref="InvalidOperationException">It runs already, or ended at once; its log says why.</exception>
     public async Task StartAsync()

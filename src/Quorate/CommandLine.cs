@@ -3,6 +3,7 @@ using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.Net.Sockets;
 using Quorate.Amqp.Verbs;
+using Quorate.Apply;
 using Quorate.Auth;
 using Quorate.Backup;
 using Quorate.Bench;
@@ -72,6 +73,7 @@ internal static class CommandLine
             StatusCommand.Create(),
             HealthCommand.Create(),
             DoctorCommand.Create(),
+            ApplyCommand.Create(),
             KeyspaceCommand.Create(),
             MemberCommand.Create(),
             ClusterCommand.Create(),

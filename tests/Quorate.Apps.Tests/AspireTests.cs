@@ -103,11 +103,13 @@ public sealed class AspireTests : IDisposable
     public async Task A_data_directory_keeps_the_data_between_runs()
     {
         int peerPort = ServerProcess.FreePorts(1)[0];
-        foreach (string? expected in new[] { null, "value" })
+        string seed = Path.Combine(_data.FullName, "seed.yaml");
+        await File.WriteAllTextAsync(seed, "etcd: {keys: {key: seeded}}", Stop);
+        foreach (string expected in new[] { "seeded", "value" })
         {
             IDistributedApplicationBuilder builder = Builder();
             var db = builder.AddQuorate("db").WithExecutable(ServerProcess.Binary)
-                .WithDataDirectory(_data.FullName, peerPort);
+                .WithDataDirectory(_data.FullName, peerPort).WithSeed(seed);
             await using DistributedApplication app = builder.Build();
             await app.StartAsync(Stop);
             await app.ResourceNotifications.WaitForResourceHealthyAsync("db", Stop);

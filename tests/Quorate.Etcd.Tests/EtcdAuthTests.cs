@@ -60,6 +60,7 @@ public class EtcdAuthTests
         ["Restores/Begin"] = "denied",
         ["Restores/Write"] = "denied",
         ["Restores/WriteChunk"] = "denied",
+        ["Seeds/Connect"] = "denied",
         ["Restores/ReadChunks"] = "denied",
         ["Restores/Seal"] = "denied",
         ["Restores/Finish"] = "denied",

@@ -194,6 +194,10 @@ internal static class Rpcs
     public static Rpc<ChunkReadRequest, ChunkResponse> ReadChunks { get; } =
         new("restorepb.Restores", "ReadChunks", ChunkResponse.Parser);
 
+    /// <summary>Carries a connection in a keyspace's own protocol.</summary>
+    public static Rpc<SeedConnectRequest, SeedConnectResponse> SeedConnect { get; } =
+        new("seedpb.Seeds", "Connect", SeedConnectResponse.Parser);
+
     /// <summary>Ends the records of such a shard.</summary>
     public static Rpc<RestoreSealRequest, RestoreResponse> RestoreSeal { get; } =
         new("restorepb.Restores", "Seal", RestoreResponse.Parser, static _ => true);

@@ -25,6 +25,9 @@ internal abstract class KeyAuthenticator(string door, KeyspaceHandle keyspace, I
     private KeyOwner? _owner;
     private string? _auditedKey;
 
+    /// <summary>The qualified name of the user for whom a member vouches on this connection, or null.</summary>
+    public string? VouchedUser { get; init; }
+
     /// <summary>The time by which keys and old passwords expire, in Unix milliseconds.</summary>
     protected long AgreedTime => keyspace.Node.AgreedTime.ToUnixTimeMilliseconds();
 
@@ -42,6 +45,12 @@ internal abstract class KeyAuthenticator(string door, KeyspaceHandle keyspace, I
     /// <summary>Returns the sender of a request without credentials.</summary>
     protected KeyCaller WithoutUser(KvAuthState state) =>
         state.IsEnabled || keyspace.Node.Keyspaces.IsLocked ? KeyCaller.Anonymous : KeyCaller.Open;
+
+    /// <summary>Returns the <see cref="VouchedUser"/> with its rights; null unless the keyspace admits one.</summary>
+    protected KeyCaller? Vouched(IStoreReader view) =>
+        VouchedUser is not null && KeyOwner.Find(view, VouchedUser) is { Caller.Access.OfCluster: not null } owner
+            ? owner.Caller
+            : null;
 
     /// <summary>Returns the user of a key with its rights; null if the key has expired or its user is gone.</summary>
     protected KeyCaller? CallerOf(IStoreReader view, ShardId shard, KvAuthState state, AccessKey key)

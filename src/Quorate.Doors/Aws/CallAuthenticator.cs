@@ -40,6 +40,12 @@ internal abstract class CallAuthenticator(
     /// <summary>Sets the caller. Without the body, it checks everything but the value of the signature.</summary>
     protected Refusal? Verify(AwsCall call, IStoreReader view, KvAuthState state, bool hasBody)
     {
+        if (Vouched(view) is { } vouched)
+        {
+            call.Caller = vouched;
+            return null;
+        }
+
         if (call.Header("authorization") is not { } header)
         {
             return new("MissingAuthenticationTokenException", "Request is missing Authentication Token");

@@ -50,6 +50,9 @@ internal class HttpSession : IDisposable
     /// <summary>The port that the client has connected to, here or on another member.</summary>
     public DoorPort? Port { get; }
 
+    /// <inheritdoc cref="VouchedConnection.UserOf"/>
+    public string? VouchedUser => VouchedConnection.UserOf(Connection);
+
     /// <summary>The connection's memory.</summary>
     public MemoryClient Memory { get; }
 

@@ -4,6 +4,7 @@ using Quorate.Doors.Common;
 using Quorate.Doors.Dashboard;
 using Quorate.Doors.Dashboard.Keys;
 using Quorate.Doors.Host;
+using Quorate.Doors.Seeding;
 using Quorate.Doors.Transactions;
 using Quorate.Node;
 using Quorate.Node.Logging;
@@ -61,6 +62,15 @@ internal abstract class DoorKind
 
     /// <summary>Makes the door. A server does so even without a port, since other members forward clients.</summary>
     public abstract IFrontDoor Open(DoorContext context);
+
+    /// <summary>The names of its sections in a seed file.</summary>
+    public virtual ImmutableArray<string> SeedSections => [Name];
+
+    /// <summary>Adds the steps of those sections. It checks all that can be checked without a cluster.</summary>
+    /// <param name="sections">Has at least one of them as a field.</param>
+    /// <param name="seed">Gets the steps.</param>
+    public virtual void ReadSeed(SeedNode sections, KeyspaceSeed seed) =>
+        throw sections.Error($"{Title} keyspaces cannot be seeded");
 
     /// <summary>The advice for a keyspace whose clients log in as the users that every kind has.</summary>
     public static string EnableAuthentication(string keyspace) => $"'quorate auth enable --keyspace {keyspace}'";

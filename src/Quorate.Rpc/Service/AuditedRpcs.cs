@@ -68,6 +68,7 @@ internal static class AuditedRpcs
         ["/transactionpb.Transactions/Reopen"] = "transaction-reopen",
         ["/transactionpb.Transactions/PinMoment"] = "backup-together",
         ["/restorepb.Restores/ReadChunks"] = "backup-chunks",
+        ["/seedpb.Seeds/Connect"] = "seed-connect",
         ["/restorepb.Restores/Begin"] = "restore-begin",
         ["/restorepb.Restores/Finish"] = "restore-finish",
         ["/restorepb.Restores/Cancel"] = "restore-cancel",

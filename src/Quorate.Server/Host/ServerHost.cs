@@ -5,6 +5,7 @@ using Quorate.Core;
 using Quorate.Doors;
 using Quorate.Doors.Host;
 using Quorate.Doors.Kinds;
+using Quorate.Doors.Seeding;
 using Quorate.Doors.Traces;
 using Quorate.Node;
 using Quorate.Node.Encryption;
@@ -14,6 +15,7 @@ using Quorate.Node.Peers;
 using Quorate.Node.Tls;
 using Quorate.Replication;
 using Quorate.Rpc.Transactions;
+using Quorate.Seeding;
 using Quorate.Settings;
 using Quorate.StateMachines;
 
@@ -41,6 +43,7 @@ internal static class ServerHost
         PeerOptions peer;
         BackupLocations locations;
         ClientGate gate;
+        SeedFile? seedFile;
         bool isForced;
         NodeRuntime? started = null;
         NodeReport? report = null;
@@ -70,6 +73,7 @@ internal static class ServerHost
             }
 
             string? rootPassword = RootPassword.Read(settings);
+            seedFile = settings.Seed.Length > 0 ? new(settings.Seed) : null;
 
             // A pod may set its directory aside. Without its key, it would then start a member in plaintext.
             if (settings.StatefulSetReplicas > 0) { KeysFile.Read(new RealFileSystem(settings.DataDir), masterKeys); }
@@ -153,7 +157,7 @@ internal static class ServerHost
             await using RequestTraces? traces = ServerTraces.Start(settings, node, report, peer.Streams, exporter);
             return await ServeAsync(
                 settings, start, node, kinds, table, levels, identity.Doubt, source, traces, tls,
-                locations, gate, isForced, log, surroundings, stop);
+                locations, gate, seedFile, isForced, log, surroundings, stop);
         }
     }
 
@@ -237,7 +241,7 @@ internal static class ServerHost
         CorruptFileException => ExitCode.Integrity,
         WrongDataDirectoryException or DataDirectoryInUseException or ClusterStartException or PlatformNotSupportedException => ExitCode.Precondition,
         MasterKeyException { IsTransient: false } => ExitCode.Precondition,
-        ArgumentException => ExitCode.Usage,
+        ArgumentException or SeedException => ExitCode.Usage,
         IOException or UnauthorizedAccessException => ExitCode.Failed,
         _ => null,
     };
@@ -245,8 +249,8 @@ internal static class ServerHost
     private static async Task<ExitCode> ServeAsync(
         ServerSettings settings, ClusterStart start, NodeRuntime node, DoorKinds kinds, PeerTable table,
         FeatureLevelPoller levels, Task<string> doubt, NodeSource source, RequestTraces? traces, ServerCertificates tls,
-        BackupLocations locations, ClientGate gate, bool isForced, INodeLog log, ServerSurroundings surroundings,
-        CancellationToken stop)
+        BackupLocations locations, ClientGate gate, SeedFile? seedFile, bool isForced, INodeLog log,
+        ServerSurroundings surroundings, CancellationToken stop)
     {
         ServiceManager manager = surroundings.IsGuest ? ServiceManager.None : ServiceManager.OfThisProcess;
         node.IsCatchingUp = true;
@@ -285,10 +289,11 @@ internal static class ServerHost
             using var ready = CancellationTokenSource.CreateLinkedTokenSource(stop);
             var misplaced = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             using IDisposable? unencrypted = ServerEncryption.Watch(settings, node, log, misplaced);
+            MemberSeed? seed = seedFile is null ? null : new(seedFile, node, doors, log);
             Task opening = node.Supervisor.RunAsync("client-gate", () => gate.RunAsync(ready.Token), ready.Token);
             Task announcing = node.Supervisor.RunAsync(
                 "readiness",
-                () => AnnounceReadyAsync(settings, start, node, levels, gate, log, misplaced, Ready, ready.Token),
+                () => AnnounceReadyAsync(settings, start, node, levels, gate, seed, log, misplaced, Ready, ready.Token),
                 ready.Token);
             var recovery = new ForcedRecovery(settings, node, log);
             Task recovering = node.Supervisor.RunAsync(
@@ -385,13 +390,25 @@ internal static class ServerHost
     // and it serves everything else that is configured.
     private static async Task AnnounceReadyAsync(
         ServerSettings settings, ClusterStart start, NodeRuntime node, FeatureLevelPoller levels, ClientGate gate,
-        INodeLog log, TaskCompletionSource misplaced, Action ready, CancellationToken stop)
+        MemberSeed? seed, INodeLog log, TaskCompletionSource misplaced, Action ready, CancellationToken stop)
     {
         try
         {
             var member = new StartingMember(settings, start, node, levels, gate, log);
             var waiter = new ReadinessWaiter(node, member, node.Time, log);
             await waiter.WaitAsync(isJoining: !settings.Join.IsEmpty, member.Keyspaces, stop);
+            if (seed is not null)
+            {
+                await seed.ApplyOnceAsync(stop);
+
+                // A port may have been waiting for a keyspace of the seed.
+                if (settings.KeyspaceListens.Any(one => !one.IsMade && seed.Keyspaces.Contains(one.Keyspace)))
+                {
+                    await waiter.WaitAsync(isJoining: false, member.Keyspaces, stop);
+                }
+
+                node.StartObjection = null;
+            }
 
             // Scripts written for etcd wait for these words.
             log.Write(
@@ -409,7 +426,7 @@ internal static class ServerHost
         {
             // Stopped before it was ready.
         }
-        catch (ClusterStartException e)
+        catch (Exception e) when (e is ClusterStartException or SeedException)
         {
             log.Write(LogSeverity.Error, "start-failed", new LogField("reason", e.Message));
             misplaced.TrySetResult();

@@ -5,6 +5,7 @@ using Quorate.Doors.Host;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Replication;
+using Quorate.Seeding;
 using Quorate.Settings;
 
 namespace Quorate.Host;
@@ -57,5 +58,6 @@ internal sealed class StartingMember(
             || kind.IsAdvertised(listen.Url.Scheme, view, node.Node, places);
     }
 
-    public void SetObjection(string? objection) => node.StartObjection = objection;
+    public void SetObjection(string? objection) =>
+        node.StartObjection = objection ?? (settings.Seed.Length > 0 ? MemberSeed.Objection : null);
 }

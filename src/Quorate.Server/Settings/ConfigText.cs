@@ -11,8 +11,9 @@ internal static class ConfigText
     /// <summary>Reads a file.</summary>
     /// <param name="path">The file.</param>
     /// <param name="problem">Why it cannot be used; names it.</param>
+    /// <param name="maxBytes">The size above which it is refused.</param>
     /// <returns>UTF-8 without a mark; null if it cannot be used.</returns>
-    public static byte[]? Read(string path, out string problem)
+    public static byte[]? Read(string path, out string problem, int maxBytes = MaxBytes)
     {
         problem = "";
         try
@@ -24,9 +25,9 @@ internal static class ConfigText
             }
 
             var info = new FileInfo(path);
-            if (info.Exists && info.Length > MaxBytes)
+            if (info.Exists && info.Length > maxBytes)
             {
-                problem = $"{path} has {info.Length} bytes, but a configuration file may have at most {MaxBytes}. "
+                problem = $"{path} has {info.Length} bytes, but a configuration file may have at most {maxBytes}. "
                     + "Check that this is the right file";
                 return null;
             }

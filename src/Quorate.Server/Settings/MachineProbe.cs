@@ -4,6 +4,7 @@ using Quorate.Doors.Audit;
 using Quorate.Host;
 using Quorate.Node.Files;
 using Quorate.Node.Tls;
+using Quorate.Seeding;
 
 namespace Quorate.Settings;
 
@@ -35,6 +36,11 @@ internal static class MachineProbe
         if (!misnamed.Contains(SettingKeys.InitialRootPasswordFile) && RootPassword.Problem(settings, out _) is { } why)
         {
             yield return why;
+        }
+
+        if (settings.Seed.Length > 0 && !misnamed.Contains(SettingKeys.Seed))
+        {
+            foreach (string problem in SeedFile.ProblemsOf(settings.Seed)) { yield return problem; }
         }
 
         foreach (string problem in TlsProblems(settings, misnamed)) { yield return problem; }

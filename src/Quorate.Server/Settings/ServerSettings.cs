@@ -84,6 +84,9 @@ internal sealed record ServerSettings
     /// <summary>The file with the password of root, if the cluster is to be locked from its start.</summary>
     public string InitialRootPasswordFile { get; init; } = "";
 
+    /// <summary>The seed file that is applied before the member is ready; empty for none.</summary>
+    public string Seed { get; init; } = "";
+
     /// <summary>The file with the master keys of the data directory; empty: none.</summary>
     public string EncryptionKeyFile { get; init; } = "";
 

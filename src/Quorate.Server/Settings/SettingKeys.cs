@@ -404,6 +404,11 @@ internal static class SettingKeys
         Range = ("1s", null),
     };
 
+    public static readonly SettingKey Seed = new(
+        "seed", "path", "none",
+        "Apply this seed file before the member reports ready. The cluster applies each entry once, so a restart "
+        + "overwrites nothing, and brings back nothing that was deleted.");
+
     public static readonly SettingKey InitialRootPasswordFile = new(
         "initial-root-password-file", "path", "none",
         "Serve no client until the cluster is locked. If it has never been locked, the member locks it, and without "
@@ -610,7 +615,7 @@ internal static class SettingKeys
     /// <summary>All settings, in the order of the help and the reference.</summary>
     public static readonly SettingGroup[] Groups =
     [
-        new("Member", Name, DataDir, ConfirmIdentity, ForceNewCluster),
+        new("Member", Name, DataDir, Seed, ConfirmIdentity, ForceNewCluster),
         new(
             "Client listeners",
             [

@@ -136,6 +136,7 @@ internal sealed class SettingsBuilder
             StatefulSetFormerReplicas =
                 _read.Number(SettingKeys.StatefulSetFormerReplicas, plain.StatefulSetFormerReplicas),
             InitialRootPasswordFile = _read.Text(SettingKeys.InitialRootPasswordFile, ""),
+            Seed = _read.Text(SettingKeys.Seed, ""),
             EncryptionKeyFile = _read.Text(SettingKeys.EncryptionKeyFile, ""),
             EncryptionKeyCommand = _read.Text(SettingKeys.EncryptionKeyCommand, ""),
             ConfirmIdentity = _read.Text(SettingKeys.ConfirmIdentity, ""),

@@ -70,7 +70,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
     /// <inheritdoc/>
     public void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
-        if (ScheduleBook.TryApply(command, store, reply)) { return; }
+        if (ScheduleBook.TryApply(command, store, reply) || SeedBook.TryApply(command, store, reply)) { return; }
         if (!KvCommand.TryDecode(KvCommand.Unwrap(command.Payload, out _).ToArray(), out KvCommand? decoded))
         {
             KvReply.EncodeRefused(reply, revision: 0, KvRefusal.Malformed);

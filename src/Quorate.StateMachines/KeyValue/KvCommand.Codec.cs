@@ -84,7 +84,8 @@ public abstract partial record KvCommand
         MemberSeed = 85,
         MemberSetMode = 86,
 
-        // For the cluster group alone; ScheduleBook reads it.
+        // For the cluster group alone; ScheduleBook and SeedBook read them.
+        SeedProgress = 119,
         BackupSchedule = 110,
     }
 

@@ -87,6 +87,8 @@ internal static class DevCommand
             nodes, dataDir, portOffset, listen, advertise, direct, trace, steps, noKeys, exitAfter,
         };
         verb.Add(withInput);
+        var seed = new SeedOption();
+        verb.Add(seed);
         verb.SetAction(async parsed =>
         {
             RunFile? run = parsed.GetValue(steps) is { } path ? RunReplay.ReadFile(path) : null;
@@ -110,6 +112,7 @@ internal static class DevCommand
             }
 
             var addresses = DevAddresses.Read(parsed.GetValue(listen), parsed.GetValue(advertise));
+            addresses.Seed = seed.Read(parsed);
             TimeSpan? after = parsed.GetValue(exitAfter) is { } s ? TimeSpan.FromSeconds(s) : null;
             using var signals = new StopSignals();
             if (parsed.GetValue(withInput)) { signals.RequestWhenInputEnds(); }

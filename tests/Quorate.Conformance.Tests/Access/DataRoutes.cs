@@ -101,6 +101,7 @@ internal static class DataRoutes
         ["Restores/Begin"] = (Need.ClusterRoot, "{}"),
         ["Restores/Write"] = (Need.ClusterRoot, "{}"),
         ["Restores/WriteChunk"] = (Need.ClusterRoot, "{}"),
+        ["Seeds/Connect"] = (Need.ClusterRoot, "{}"),
         ["Restores/ReadChunks"] = (Need.Administrator, "{}"),
         ["Restores/Seal"] = (Need.ClusterRoot, "{}"),
         ["Restores/Finish"] = (Need.ClusterRoot, "{}"),

@@ -27,6 +27,28 @@ public sealed class TestClusterTests(ITestOutputHelper output)
         Assert.Equal("hello again", (await cluster.ClientOf(old).Kv.GetAsync("greeting", cancellationToken: Stop))!.Value.ToString());
     }
 
+    [Fact]
+    public async Task A_cluster_starts_with_its_seed_or_says_why_not()
+    {
+        string seed = Path.GetTempFileName();
+        try
+        {
+            await File.WriteAllTextAsync(seed, "redis: {keys: {user: {hash: {name: Ada}}}}", Stop);
+            await using TestCluster cluster = await TestCluster.StartAsync(new() { Seed = seed, Redis = true }, Stop);
+            await using ConnectionMultiplexer redis = await ConnectionMultiplexer.ConnectAsync(cluster.RedisServers);
+            Assert.Equal("Ada", (string?)await redis.GetDatabase().HashGetAsync("user", "name"));
+
+            await File.WriteAllTextAsync(seed, "keyspaces: [{name: wide, replicas: 3}]", Stop);
+            InvalidOperationException refusal = await Assert.ThrowsAsync<InvalidOperationException>(
+                () => TestCluster.StartAsync(new() { Seed = seed, Nodes = 1 }, Stop));
+            Assert.Contains("line 1: keyspace wide", refusal.Message, StringComparison.Ordinal);
+        }
+        finally
+        {
+            File.Delete(seed);
+        }
+    }
+
     // Goal: many clusters side by side do not disturb each other.
     [Fact]
     public async Task Eight_clusters_run_side_by_side() =>

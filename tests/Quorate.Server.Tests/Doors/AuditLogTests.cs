@@ -192,7 +192,8 @@ public sealed class AuditLogTests
     [Fact]
     public void Secrets_and_data_in_requests_are_hidden()
     {
-        string[] hidden = ["chunk", "current_password", "hashedPassword", "keyspace_token", "password", "payload"];
+        string[] hidden =
+            ["chunk", "current_password", "data", "hashedPassword", "keyspace_token", "password", "payload"];
         Assert.Equal(
             hidden,
             Requests().Where(static rpc => AuditedRpcs.Events.ContainsKey(rpc.Path))

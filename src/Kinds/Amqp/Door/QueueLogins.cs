@@ -1,4 +1,5 @@
 using Quorate.Amqp.Machine;
+using Quorate.Core;
 using Quorate.Doors.AccessKeys;
 using Quorate.Doors.Audit;
 using Quorate.Doors.Common;
@@ -58,9 +59,23 @@ internal sealed class QueueLogins(QueueKeyspace keyspace)
     /// <summary>Checks the HTTP Basic credentials of a request. Without them, the client is anonymous.</summary>
     public ValueTask<Login> LoginAsync(HttpRequest head, HttpSession session)
     {
+        if (session.VouchedUser is { } user) { return AdmitAsync(user, session); }
         string header = head.Header("authorization") ?? "";
         bool isBasic = header.StartsWith(KeyAuthenticator.Basic, StringComparison.Ordinal);
         (string name, string password) = (isBasic ? KeyAuthenticator.LoginOf(header) : null) ?? ("", "");
         return LoginAsync(name, password, session.Address, session.Transport.Gone);
+    }
+
+    private async ValueTask<Login> AdmitAsync(string user, HttpSession session)
+    {
+        CancellationToken gone = session.Transport.Gone;
+        ReadResult read = await keyspace.ViewAsync(ReadLevel.Linearizable, gone).ConfigureAwait(false);
+        using IReadView? view = read.View;
+        if (view is null) { return new(read.Outcome, null); }
+        KvAuthState state = AuthQueries.State(view);
+        KvCaller? caller = !state.IsEnabled && !keyspace.Node.Keyspaces.IsLocked ? KvCaller.Nobody
+            : ClusterUsers.FindQualified(view, user) is null ? null
+            : new KvCaller(KvCredential.Token, user, state.Revision);
+        return new(RequestOutcome.Done, caller);
     }
 }

@@ -2,9 +2,11 @@ using System.Collections.Immutable;
 using Quorate.Doors.Common;
 using Quorate.Doors.Host;
 using Quorate.Doors.Kinds;
+using Quorate.Doors.Seeding;
 using Quorate.DynamoDb.Door.Connections;
 using Quorate.DynamoDb.Door.Dashboard;
 using Quorate.DynamoDb.Door.Keys;
+using Quorate.DynamoDb.Door.Seeding;
 using Quorate.DynamoDb.Door.Transactions;
 using Quorate.DynamoDb.Machine;
 using Quorate.StateMachines;
@@ -45,6 +47,8 @@ internal sealed class DynamoDbDoorKind : DoorKind
         AllowedHosts = context.AllowedHosts,
         PortDefaults = [.. context.ValuesOf(PortDefault.Setting).Select(PortDefault.Parse).OfType<PortDefault>()],
     });
+
+    public override void ReadSeed(SeedNode sections, KeyspaceSeed seed) => TableSeed.Read(sections[Name]!, seed);
 
     public override string Example(int port) =>
         $"aws dynamodb list-tables --endpoint-url http://127.0.0.1:{port} --region local --no-sign-request";

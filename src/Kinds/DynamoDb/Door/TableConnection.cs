@@ -33,7 +33,7 @@ internal sealed class TableConnection : AwsSession, IInlineCaller
         ConnectionContext connection, TableKeyspace keyspace, ReadOnlyMemory<byte> known, CancellationToken stops)
         : base(DynamoDbKind.Machine.Name, connection, keyspace, known, stops)
     {
-        (_keyspace, _authenticator) = (keyspace, new(keyspace, RemoteAddress));
+        (_keyspace, _authenticator) = (keyspace, new(keyspace, RemoteAddress) { VouchedUser = VouchedUser });
         (_request, _response) = (new(Memory, Transport.Gone), new(Memory));
     }
 

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.Doors.Common;
+using Quorate.Doors.Dashboard;
 using Quorate.Doors.Host;
 using Quorate.Doors.Limits;
 using Quorate.Doors.Metrics;
@@ -11,6 +12,8 @@ using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines.Common;
 using ReadResult = System.IO.Pipelines.ReadResult;
 
 namespace Quorate.Kafka.Door;
@@ -91,10 +94,25 @@ internal sealed class KafkaConnection
         {
             Disconnect = connection.Abort,
         };
-        if (connection.Features.Get<CertificateUser>() is { } user) { session.Caller = new StreamCaller(user.Name, StreamCaller.Certificate, session.Host); }
         try
         {
             using MemoryClient memory = session.Memory;
+            if (VouchedConnection.UserOf(connection) is { } name)
+            {
+                // Unlike the name in a certificate, this one must not fall back to one of the keyspace's own users.
+                using IReadView? view =
+                    await keyspace.ReadAsync(ReadLevel.Linearizable, gone.Token).ConfigureAwait(false);
+                if (view is null) { return null; }
+                if (ClusterUsers.FindQualified(view, name) is { } found)
+                {
+                    session.Caller = new(name, found.PasswordRevision, session.Host);
+                }
+            }
+            else if (connection.Features.Get<CertificateUser>() is { } user)
+            {
+                session.Caller = new(user.Name, StreamCaller.Certificate, session.Host);
+            }
+
             memory.SmallBytes = ConnectionAllowance.Of(connection);
             memory.Input = connection.Features.Get<InputWindow.Turn>();
             using var buffer = new ReceiveBuffer(memory) { Throttle = keyspace.Throttle };

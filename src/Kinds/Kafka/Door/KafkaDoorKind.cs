@@ -3,11 +3,13 @@ using Quorate.Core;
 using Quorate.Doors.Common;
 using Quorate.Doors.Host;
 using Quorate.Doors.Kinds;
+using Quorate.Doors.Seeding;
 using Quorate.Doors.Transactions;
 using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Commits;
 using Quorate.Kafka.Door.Consumers;
 using Quorate.Kafka.Door.Dashboard;
+using Quorate.Kafka.Door.Seeding;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Brokers;
 using Quorate.StateMachines;
@@ -63,6 +65,8 @@ internal sealed class KafkaDoorKind : DoorKind
         Messages = new TopicSource(door.KeyspaceOf, Planner!);
         return door;
     }
+
+    public override void ReadSeed(SeedNode sections, KeyspaceSeed seed) => TopicSeed.Read(sections[Name]!, seed);
 
     public override string Example(int port) => $"echo hello | kcat -P -b 127.0.0.1:{port} -t greetings";
 

@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.Doors.Common;
+using Quorate.Doors.Dashboard;
 using Quorate.Doors.Host;
 using Quorate.Doors.Limits;
 using Quorate.Doors.Sockets;
@@ -95,6 +96,12 @@ internal static class RedisConnection
             keyspace.Counters.CountConnection();
             keyspace.Sessions[session.Id] = session;
             keyspace.Access.Admit(session);
+            if (known.IsEmpty && VouchedConnection.UserOf(connection) is { } user
+                && !await session.Access.TryVouchAsync(user).ConfigureAwait(false))
+            {
+                return null;
+            }
+
             if ((known.IsEmpty ? known : await session.GoOnAsync(known).ConfigureAwait(false)) is { } come)
             {
                 try

@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.Doors.Dashboard.Keys;
 using Quorate.Doors.Host;
 using Quorate.Doors.Kinds;
+using Quorate.Doors.Seeding;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.StateMachines;
@@ -50,6 +51,8 @@ internal sealed class RedisDoorKind : DoorKind
 
     public override string HowToRequireLogin(string keyspace) =>
         "'CONFIG SET requirepass PASSWORD' at its Redis port, and give every 'nopass' user a password";
+
+    public override void ReadSeed(SeedNode sections, KeyspaceSeed seed) => KeySeed.Read(sections[Name]!, seed);
 
     public override string Example(int port) => $"redis-cli -p {port} set greeting hello";
 

@@ -142,6 +142,21 @@ internal sealed class SessionAccess(RedisSession session)
         return false;
     }
 
+    /// <summary>Logs in a user of the cluster for whom a member vouches, if the keyspace admits that user.</summary>
+    /// <returns>False if the users cannot be read now.</returns>
+    public async ValueTask<bool> TryVouchAsync(string qualifiedName)
+    {
+        if (!_keyspace.TryFind(out ShardId shard, out _)) { return false; }
+        ReadResult read = await _keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, session.Gone)
+            .ConfigureAwait(false);
+        using IReadView? view = read.View;
+        if (view is null) { return false; }
+        string name = Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(qualifiedName));
+        AccessUser? user = new StructureReader(view, read.Clock, unixTime: 0, seed: 0).FindUser(name);
+        _isNew = user is null;
+        return user is null || _keyspace.Access.TryEnter(session, user);
+    }
+
     /// <summary>Forgets the client's user.</summary>
     public void Logout()
     {

@@ -4,10 +4,12 @@ using Quorate.Core;
 using Quorate.Doors.Common;
 using Quorate.Doors.Host;
 using Quorate.Doors.Kinds;
+using Quorate.Doors.Seeding;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Backup;
 using Quorate.S3.Door.Dashboard;
 using Quorate.S3.Door.Keys;
+using Quorate.S3.Door.Seeding;
 using Quorate.S3.Door.Upkeep;
 using Quorate.S3.Machine;
 using Quorate.StateMachines;
@@ -72,6 +74,8 @@ internal sealed class S3DoorKind : DoorKind
         Chunks = new BackupDoor(context.Node, _server.Chunks, _server.Upkeep);
         return _server;
     }
+
+    public override void ReadSeed(SeedNode sections, KeyspaceSeed seed) => BucketSeed.Read(sections[Name]!, seed);
 
     public override string Example(int port) =>
         $"aws s3 mb s3://greetings --endpoint-url http://127.0.0.1:{port} --no-sign-request";

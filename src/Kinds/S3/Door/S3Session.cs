@@ -16,7 +16,7 @@ internal sealed class S3Session : AwsSession, IInlineCaller
         ConnectionContext connection, S3Keyspace keyspace, ReadOnlyMemory<byte> known, CancellationToken stops)
         : base(S3Kind.Machine.Name, connection, keyspace, known, stops)
     {
-        (Keyspace, Authenticator) = (keyspace, new(keyspace, RemoteAddress));
+        (Keyspace, Authenticator) = (keyspace, new(keyspace, RemoteAddress) { VouchedUser = VouchedUser });
         TlsVersion = connection.Features.Get<TlsVersion>()?.Number;
         Transport.PacesBodies = true;
     }

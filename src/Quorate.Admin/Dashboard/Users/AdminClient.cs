@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Net;
 using Google.Protobuf;
+using Microsoft.AspNetCore.Connections;
 using Quorate.Doors.Dashboard;
 using Quorate.Doors.Host;
 using Quorate.FrontDoors.Etcd.Protos;
@@ -23,13 +24,18 @@ internal sealed class AdminClient : IDisposable
 
     /// <summary>Creates a client for one request of a page.</summary>
     public AdminClient(RpcServer door, string keyspace, DashboardRequest request)
+        : this(door, keyspace, request.Session.From, user: null, request.Stop)
+    {
+    }
+
+    /// <summary>Creates a client that may act as a user without a password, as if it had a certificate.</summary>
+    public AdminClient(RpcServer door, string keyspace, string from, string? user, CancellationToken stop)
     {
         var port = new DoorPort(HttpDoorClient.Scheme, new IPEndPoint(IPAddress.None, 0));
         var handler = new SocketsHttpHandler
         {
             UseProxy = false,
-            ConnectCallback = (_, _) =>
-                new(new DoorStream(connection => door.ServeAsync(connection, port), request.Session.From)),
+            ConnectCallback = (_, _) => new(new DoorStream(Serve, from)),
         };
         _http = new HttpClient(handler)
         {
@@ -40,7 +46,13 @@ internal sealed class AdminClient : IDisposable
             MaxResponseContentBufferSize = MaxResponseBytes,
             Timeout = Timeout.InfiniteTimeSpan,
         };
-        _stop = request.Stop;
+        _stop = stop;
+
+        Task Serve(ConnectionContext connection)
+        {
+            if (user is not null) { connection.Features.Set(new CertificateUser(user)); }
+            return door.ServeAsync(connection, port);
+        }
     }
 
     /// <summary>Makes the later calls as a user, unless the keyspace needs no login.</summary>

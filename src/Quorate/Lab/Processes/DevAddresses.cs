@@ -29,6 +29,9 @@ internal sealed class DevAddresses
     /// <summary>The host names that HTTP requests may use. Refusing all others prevents DNS rebinding.</summary>
     public ImmutableArray<string> Names { get; }
 
+    /// <summary>The seed file of all members, or null.</summary>
+    public string? Seed { get; set; }
+
     /// <summary>What the user must know if other machines can connect; else null.</summary>
     public string? Warning => IPAddress.IsLoopback(_listen)
         ? null
@@ -81,6 +84,7 @@ internal sealed class DevAddresses
             "--host-whitelist", string.Join(',', Names.Select(static name => name.Trim('[', ']'))),
             "--cors", "http://localhost:*,http://127.0.0.1:*",
         ];
+        if (Seed is not null) { arguments.AddRange(["--seed", Path.GetFullPath(Seed)]); }
         if (Warning is not null) { arguments.Add("--allow-plaintext"); }
         foreach ((DoorKind kind, int port) in DoorTable.Kinds.All.Zip(ports.Kinds))
         {

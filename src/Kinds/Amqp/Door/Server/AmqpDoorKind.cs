@@ -2,12 +2,14 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Quorate.Amqp.Door.Dashboard;
 using Quorate.Amqp.Door.Management;
+using Quorate.Amqp.Door.Seeding;
 using Quorate.Amqp.Door.Sqs;
 using Quorate.Amqp.Door.Transactions;
 using Quorate.Amqp.Machine;
 using Quorate.Doors.Common;
 using Quorate.Doors.Host;
 using Quorate.Doors.Kinds;
+using Quorate.Doors.Seeding;
 using Quorate.Doors.Transactions;
 using Quorate.StateMachines;
 
@@ -61,6 +63,16 @@ internal sealed class AmqpDoorKind : DoorKind
         });
         Messages = new QueueSource(door.KeyspaceOf);
         return door;
+    }
+
+    public override ImmutableArray<string> SeedSections => ["sqs", "sns", Name];
+
+    public override void ReadSeed(SeedNode sections, KeyspaceSeed seed)
+    {
+        var queues = new QueueSeed(seed);
+        new SqsSeed(queues).Read(sections["sqs"]);
+        new TopologySeed(queues).Read(sections[Name]);
+        new SnsSeed(queues).Read(sections["sns"]);
     }
 
     public override string Example(int port) => $"amqp-declare-queue -u amqp://127.0.0.1:{port} -d -q greetings";

@@ -19,6 +19,18 @@ internal static class QueueActions
     {
         string name = call.Input.Text("QueueName") ?? throw SqsErrors.Missing("QueueName");
         FieldTable attributes = QueueAttributes.Read(call);
+        CheckName(name, attributes);
+        List<(string, string?)> tags = [.. TagsOf(call.Input, "tags")];
+        call.About(name);
+
+        // Consumers create their queues when they start, and must be able to drain them.
+        await call.DefineAsync(batch => batch.CreateQueue(name, attributes, tags)).ConfigureAwait(false);
+        call.Output.Text("QueueUrl", call.UrlOf(name));
+    }
+
+    /// <summary>Throws unless a new queue with these attributes can have the name.</summary>
+    public static void CheckName(string name, FieldTable attributes)
+    {
         bool isFifo = attributes[SqsAttributes.FifoQueue]?.Text == "true";
         if (isFifo && !(name.Length <= 80 && name.EndsWith(FifoSuffix, StringComparison.Ordinal)
             && SqsText.IsWord(name.AsSpan()[..^FifoSuffix.Length])))
@@ -32,13 +44,6 @@ internal static class QueueActions
             throw SqsErrors.Invalid(
                 "Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length");
         }
-
-        List<(string, string?)> tags = [.. TagsOf(call.Input, "tags")];
-        call.About(name);
-
-        // Consumers create their queues when they start, and must be able to drain them.
-        await call.DefineAsync(batch => batch.CreateQueue(name, attributes, tags)).ConfigureAwait(false);
-        call.Output.Text("QueueUrl", call.UrlOf(name));
     }
 
     public static async ValueTask GetUrlAsync(SqsCall call)

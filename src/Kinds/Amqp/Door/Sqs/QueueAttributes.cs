@@ -107,7 +107,8 @@ internal static class QueueAttributes
         }
     }
 
-    private static string Store(string name, string value, bool isEncrypted) => name switch
+    /// <summary>Validates one attribute, and returns it as it is stored.</summary>
+    public static string Store(string name, string value, bool isEncrypted) => name switch
     {
         "VisibilityTimeout" => Number(name, value, 0, MaxVisibility),
         "MaximumMessageSize" => Number(name, value, 1024, SqsAttributes.MaxMessageBytes),

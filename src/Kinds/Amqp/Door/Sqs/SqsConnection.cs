@@ -15,7 +15,7 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
 {
     private const string TargetPrefix = "AmazonSQS.";
 
-    private readonly SqsAuthenticator _authenticator = new(session);
+    private readonly SqsAuthenticator _authenticator = new(session) { VouchedUser = session.VouchedUser };
     private readonly RequestDocument _request = new(session.Memory, session.Transport.Gone);
     private readonly ResponseDocument _response = new(session.Memory, hasChecksum: false);
 

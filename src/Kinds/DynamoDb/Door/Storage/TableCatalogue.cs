@@ -61,6 +61,7 @@ internal sealed class TableCatalogue(TableKeyspace keyspace)
         if (map.HasSites) { return; }
         RequestOutcome outcome = await RefreshAsync(map, isOptional: true).ConfigureAwait(false);
         if (outcome != RequestOutcome.Done) { throw DynamoDbException.OfRead(outcome); }
+        if (keyspace.Node.StartObjection is { } reason) { throw DynamoDbException.Of(RequestOutcome.NoShard, reason); }
     }
 
     /// <inheritdoc cref="ITableStore.ChangeTableAsync"/>

@@ -14,17 +14,19 @@ namespace Quorate.Kafka.Door.Dashboard;
 /// </summary>
 internal sealed class DoorClient : KafkaClient, IDisposable
 {
-    private readonly DoorStream _connection;
+    private readonly Stream _connection;
     private readonly RequestChannel _channel;
 
     /// <summary>Opens a connection.</summary>
     /// <param name="serve">Serves the connection until it ends.</param>
     /// <param name="host">The browser's address, for ACLs that name a host.</param>
     public DoorClient(Func<ConnectionContext, Task> serve, string host)
+        : this(new DoorStream(serve, host))
     {
-        _connection = new DoorStream(serve, host);
-        _channel = new RequestChannel(_connection, _connection);
     }
+
+    /// <summary>Uses a connection that is open.</summary>
+    public DoorClient(Stream connection) => (_connection, _channel) = (connection, new(connection, connection));
 
     /// <summary>Logs in if there is a login. Returns false if it is wrong, or is missing and required.</summary>
     /// <exception cref="IOException">No member serves the keyspace.</exception>

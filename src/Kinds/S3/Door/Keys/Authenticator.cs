@@ -32,6 +32,12 @@ internal sealed class Authenticator(S3Keyspace keyspace, IPAddress client)
         RequestSignature? signature = RequestSignature.OfUrl(request, exchange.Now);
         KvAuthState state = AuthQueries.State(exchange.View);
         exchange.Caller = WithoutUser(state);
+        if (!exchange.Caller.IsOpen && Vouched(exchange.View) is { } vouched)
+        {
+            exchange.Caller = vouched;
+            return default;
+        }
+
         if (!exchange.Caller.IsOpen && request.Header("authorization") is { } header)
         {
             if (signature is not null)
@@ -84,6 +90,7 @@ internal sealed class Authenticator(S3Keyspace keyspace, IPAddress client)
 
     private KeyCaller? CurrentCaller(S3Exchange exchange, KvAuthState state)
     {
+        if (VouchedUser is not null) { return Vouched(exchange.View); }
         if (_key is null)
         {
             KeyCaller? caller = KeyOwner.Find(exchange.View, _login!.Name)?.Caller;

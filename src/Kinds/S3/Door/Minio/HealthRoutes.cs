@@ -26,6 +26,10 @@ internal static class HealthRoutes
         {
             exchange.Shard = exchange.Keyspace.Require();
             await exchange.RefreshViewAsync().ConfigureAwait(false);
+            if (exchange.Keyspace.Node.StartObjection is { } starting)
+            {
+                throw new S3Exception(S3Error.ServiceUnavailable, starting);
+            }
         }
 
         await exchange.Response.SendAsync(200).ConfigureAwait(false);

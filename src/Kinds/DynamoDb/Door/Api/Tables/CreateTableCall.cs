@@ -40,7 +40,8 @@ internal static class CreateTableCall
         new TableDescription(call, reply.Table!).Write("TableDescription");
     }
 
-    private static TableDefinition Read(Parameters request, bool encrypts)
+    /// <summary>Validates a request, and returns its table.</summary>
+    public static TableDefinition Read(Parameters request, bool encrypts)
     {
         if (!request.Has("TableName"))
         {

@@ -10,6 +10,10 @@ namespace Quorate.S3.Door.Api.Handlers;
 /// <summary>The operations on buckets themselves.</summary>
 internal static class Buckets
 {
+    /// <summary>Explains <see cref="IsValidName"/>.</summary>
+    public const string NameRules =
+        "A bucket name is a DNS name of 3 to 63 lowercase letters, digits, dots and hyphens.";
+
     private static readonly SearchValues<char> NameCharacters =
         SearchValues.Create("-.0123456789abcdefghijklmnopqrstuvwxyz");
 
@@ -20,12 +24,7 @@ internal static class Buckets
     public static async ValueTask CreateAsync(ApiCall call)
     {
         string name = call.Exchange.Bucket;
-        if (!IsValidName(name))
-        {
-            throw new S3Exception(
-                S3Error.InvalidBucketName,
-                "A bucket name is a DNS name of 3 to 63 lowercase letters, digits, dots and hyphens.");
-        }
+        if (!IsValidName(name)) { throw new S3Exception(S3Error.InvalidBucketName, NameRules); }
 
         // rclone creates the bucket before it uploads, also as a user who may write only some keys.
         if (call.Access.Bucket is not null && call.Allows(S3Action.HeadBucket))
@@ -99,7 +98,8 @@ internal static class Buckets
         }
     }
 
-    private static bool IsValidName(string name) =>
+    /// <summary>True if a bucket can have this name.</summary>
+    public static bool IsValidName(string name) =>
         name.Length is >= 3 and <= 63 && !name.AsSpan().ContainsAnyExcept(NameCharacters)
         && name.Split('.') is var labels && !labels.Any(static label => label is [] or ['-', ..] or [.., '-'])
         && !(labels.Length == 4 && labels.All(static label => label.All(char.IsAsciiDigit)));

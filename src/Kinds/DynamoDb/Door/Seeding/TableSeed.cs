@@ -1,0 +1,210 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Quorate.Doors.Aws;
+using Quorate.Doors.Seeding;
+using Quorate.DynamoDb.Door.Api.Tables;
+using Quorate.DynamoDb.Door.Json;
+using Quorate.DynamoDb.Machine;
+using Quorate.DynamoDb.Machine.Items;
+using Quorate.DynamoDb.Machine.Tables;
+using Quorate.DynamoDb.Machine.Values;
+
+namespace Quorate.DynamoDb.Door.Seeding;
+
+/// <summary>Translates the tables and items of a seed file into requests of the API.</summary>
+internal static class TableSeed
+{
+    private static readonly (string Field, string Member)[] IndexLists =
+        [("globalIndexes", "GlobalSecondaryIndexes"), ("localIndexes", "LocalSecondaryIndexes")];
+
+    public static void Read(SeedNode section, KeyspaceSeed seed) => seed.Each(section.List("tables"), entry =>
+    {
+        JsonObject request = RequestOf(entry);
+        TableDefinition table = Checked(entry, () => CreateTableCall.Read(new(Element(request)), encrypts: false));
+        string json = request.ToJsonString();
+        SeedStep step = seed.Add(new(entry, "table", table.Name)
+        {
+            Settings = json,
+            Inspect = async link =>
+            {
+                SeedReply reply = await link.PostAsync(Target("DescribeTable"), Body(table)).ConfigureAwait(false);
+                if (reply.Is("ResourceNotFoundException")) { return SeedState.Missing; }
+                Dictionary<string, string?> actual = Describe(reply.Json["Table"]!);
+                return Describe(request).Aggregate(
+                    SeedState.Same, (sum, one) => sum.Compare(one.Key, actual.GetValueOrDefault(one.Key), one.Value));
+            },
+            Create = link => CallAsync(link, "CreateTable", json),
+        });
+        if (entry["ttlAttribute"] is { } attribute) { step = seed.Add(TimeToLive(attribute, table, step)); }
+        OrderedDictionary<Item, SeedStep> items = [];
+        seed.Each(ListOf(entry["items"], seed), item => AddItem(items, table, item, Typed(item)["M"]));
+        seed.Each(ListOf(entry["typedItems"], seed), item => AddItem(items, table, item, item.ToJson()));
+        seed.AddData(step, items.Values);
+    });
+
+    private static JsonObject RequestOf(SeedNode table)
+    {
+        OrderedDictionary<string, string?> types = [];
+        var request = new JsonObject
+        {
+            ["TableName"] = table.Name,
+            ["BillingMode"] = "PAY_PER_REQUEST",
+            ["KeySchema"] = Keys(table),
+        };
+        foreach ((string field, string member) in IndexLists.Where(one => table.List(one.Field).Count > 0))
+        {
+            request[member] = new JsonArray([.. table.List(field).Select(Index)]);
+        }
+
+        request["AttributeDefinitions"] = new JsonArray([.. types.Select(static one =>
+            new JsonObject { ["AttributeName"] = one.Key, ["AttributeType"] = one.Value ?? "S" })]);
+        if (table["stream"] is { } view)
+        {
+            request["StreamSpecification"] =
+                new JsonObject { ["StreamEnabled"] = true, ["StreamViewType"] = view.Text };
+        }
+
+        return request;
+
+        JsonObject Index(SeedNode index) => new()
+        {
+            ["IndexName"] = index.Name,
+            ["KeySchema"] = Keys(index),
+            ["Projection"] = index["projection"] is { IsScalar: false } names
+                ? new JsonObject { ["ProjectionType"] = "INCLUDE", ["NonKeyAttributes"] = names.ToJson() }
+                : new JsonObject { ["ProjectionType"] = index["projection"]?.Text ?? "ALL" },
+        };
+
+        JsonArray Keys(SeedNode owner) => owner["sortKey"] is { } sort
+            ? new(Key(owner["partitionKey"]!, "HASH"), Key(sort, "RANGE"))
+            : new(Key(owner["partitionKey"]!, "HASH"));
+
+        JsonNode Key(SeedNode key, string role)
+        {
+            (string? known, string? type) = (types.GetValueOrDefault(key.Name), key["type"]?.Text);
+            types[key.Name] = known is null || type is null || known == type
+                ? known ?? type
+                : throw key.Error($"the attribute {key.Name} has the type {known} in another key");
+            return new JsonObject { ["AttributeName"] = key.Name, ["KeyType"] = role };
+        }
+    }
+
+    // A request to create a table and the description of a table have these members in common.
+    private static Dictionary<string, string?> Describe(JsonNode table)
+    {
+        Dictionary<string, string> types = Elements(table["AttributeDefinitions"])
+            .ToDictionary(static one => $"{one["AttributeName"]}", static one => $"{one["AttributeType"]}");
+        Dictionary<string, string?> parts = new()
+        {
+            ["the key"] = Key(table),
+            ["the stream"] = table["StreamSpecification"]?["StreamViewType"]?.ToString(),
+        };
+        foreach ((string field, string member) in IndexLists)
+        {
+            foreach (JsonNode index in Elements(table[member]))
+            {
+                JsonNode projection = index["Projection"]!;
+                IEnumerable<string> names = Elements(projection["NonKeyAttributes"]).Select(static one => $" {one}");
+                parts[$"{index["IndexName"]} of {field}"] = $"{Key(index)} with {projection["ProjectionType"]}"
+                    + string.Concat(names.Order(StringComparer.Ordinal));
+            }
+        }
+
+        return parts;
+
+        string Key(JsonNode owner) => string.Join(", ", Elements(owner["KeySchema"])
+            .Select(static one => $"{one["AttributeName"]}").Select(name => $"{name} ({types[name]})"));
+
+        static IEnumerable<JsonNode> Elements(JsonNode? list) => list?.AsArray().OfType<JsonNode>() ?? [];
+    }
+
+    private static SeedStep TimeToLive(SeedNode attribute, TableDefinition table, SeedStep owner)
+    {
+        if (attribute.Text.Length is 0 or > 255) { throw attribute.Error("the name must have 1 to 255 characters"); }
+        var setting = new JsonObject { ["Enabled"] = true, ["AttributeName"] = attribute.Text };
+        string request = Body(table, $"\"TimeToLiveSpecification\":{setting.ToJsonString()}");
+        return new(attribute, "TTL setting", $"of {table.Name}")
+        {
+            Needs = [owner],
+            Settings = attribute.Text,
+            Inspect = async link =>
+            {
+                JsonNode reply = await CallAsync(link, "DescribeTimeToLive", Body(table)).ConfigureAwait(false);
+                string? actual = reply["TimeToLiveDescription"]!["AttributeName"]?.ToString();
+                bool hasItems = actual is null && (int)(await CallAsync(link, "Scan", Body(table, "\"Limit\":1"))
+                    .ConfigureAwait(false))["Count"]! > 0;
+                return SeedState.Same.Compare("it", actual, attribute.Text, isFixed: actual is not null, hasItems);
+            },
+            Create = SetAsync,
+            Update = SetAsync,
+        };
+
+        Task SetAsync(SeedLink link) => CallAsync(link, "UpdateTimeToLive", request);
+    }
+
+    // The output of "aws dynamodb scan" has its list under "Items".
+    private static IReadOnlyList<SeedNode>? ListOf(SeedNode? value, KeyspaceSeed seed)
+    {
+        if (value is not { IsScalar: true }) { return value?.Items; }
+        SeedNode file = seed.Load(value);
+        return (file["Items"] ?? file) is { Kind: JsonValueKind.Array } list
+            ? list.Items
+            : throw file.Error("the file must be a list of items");
+    }
+
+    private static JsonObject Typed(SeedNode value) => value.Kind switch
+    {
+        JsonValueKind.Object => new()
+        {
+            ["M"] = new JsonObject(
+                value.Fields.Select(static one => KeyValuePair.Create(one.Name, (JsonNode?)Typed(one.Value)))),
+        },
+        JsonValueKind.Array => new() { ["L"] = new JsonArray([.. value.Items.Select(Typed)]) },
+        JsonValueKind.String => new() { ["S"] = value.Text },
+        JsonValueKind.Number => new() { ["N"] = value.Text },
+        JsonValueKind.Null => new() { ["NULL"] = true },
+        _ => new() { ["BOOL"] = value.Flag },
+    };
+
+    private static void AddItem(
+        OrderedDictionary<Item, SeedStep> items, TableDefinition table, SeedNode at, JsonNode? typed)
+    {
+        if (typed is not JsonObject) { throw at.Error("an item must be a mapping"); }
+        Item item = Checked(at, () => ValueJson.ReadItem(Element(typed)));
+        if (ItemRules.CheckItem(table, item) is { } problem) { throw at.Error(problem); }
+        var key = new JsonObject(table.Key.Names.Select(name => KeyValuePair.Create(name, typed[name]?.DeepClone())));
+        string get = Body(table, $"\"Key\":{key.ToJsonString()}", "\"ConsistentRead\":true");
+        string put = Body(
+            table, $"\"Item\":{typed.ToJsonString()}", "\"ConditionExpression\":\"attribute_not_exists(#k)\"",
+            $"\"ExpressionAttributeNames\":{{\"#k\":\"{JsonEncodedText.Encode(table.Key.Partition.Name)}\"}}");
+        string shown = string.Join(' ', key.Select(static one => one.Value!.AsObject().First().Value?.ToJsonString()));
+        var step = new SeedStep(at, "item", shown)
+        {
+            Scope = table.Name,
+            Inspect = async link => (await CallAsync(link, "GetItem", get).ConfigureAwait(false))["Item"] is { } found
+                ? SeedState.OfValue(ValueJson.ReadItem(Element(found)).Equals(item))
+                : SeedState.Missing,
+            Create = link => CallAsync(link, "PutItem", put),
+        };
+        Item identity = item.Only(table.Key.Names);
+        if (items.TryAdd(identity, step)) { return; }
+        throw at.Error($"the item on line {items[identity].At.Line} has the same key");
+    }
+
+    private static T Checked<T>(SeedNode at, Func<T> read)
+    {
+        try { return read(); }
+        catch (Exception e) when (e is AwsException or ValidationException) { throw at.Error(e.Message); }
+    }
+
+    private static JsonElement Element(JsonNode json) => JsonElement.Parse(json.ToJsonString());
+
+    private static string Target(string operation) => $"DynamoDB_20120810.{operation}";
+
+    // A valid name of a table needs no escapes.
+    private static string Body(TableDefinition table, params string[] members) =>
+        $"{{{string.Join(',', members.Prepend($"\"TableName\":\"{table.Name}\""))}}}";
+
+    private static async Task<JsonNode> CallAsync(SeedLink link, string operation, string json) =>
+        (await link.PostAsync(Target(operation), json).ConfigureAwait(false)).Json;
+}

@@ -1,0 +1,91 @@
+using Google.Protobuf;
+using Quorate.Client.Calls;
+using Quorate.Doors;
+using Quorate.Doors.Seeding;
+using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Settings;
+using Quorate.StateMachines.Cluster;
+
+namespace Quorate.Seeding;
+
+/// <summary>Reads the keyspaces and the etcd keys of a seed file.</summary>
+internal static class KeyspaceSteps
+{
+    private const int MaxKeyAndValueBytes = 1024 * 1024;
+
+    /// <summary>Returns the step that creates a keyspace.</summary>
+    public static SeedStep Declare(SeedNode entry, string name, string kind)
+    {
+        if (!KeyspaceRules.IsName(name))
+        {
+            throw entry.Error(
+                $"the name of a keyspace has 1 to {KeyspaceRules.MaxNameLength} characters from a-z, 0-9, dot, dash "
+                + "and underscore, and begins with a letter or digit");
+        }
+
+        (int shards, int replicas, long quota) = (entry["shards"]?.Number ?? 0, entry["replicas"]?.Number ?? 0, 0);
+        if (entry["quota"] is { } size && !SizeText.TryParse(size.Text, out quota))
+        {
+            throw size.Error(SizeText.Problem("'quota'", size.Text));
+        }
+
+        if (shards > 1 && DoorTable.Kinds.Catalog.Find(kind)!.Slots is null)
+        {
+            throw entry["shards"]!.Error($"a keyspace of the kind {kind} has only one shard");
+        }
+
+        return new(entry, "keyspace", name)
+        {
+            Keyspace = KeyspaceRules.DefaultName,
+            Settings = $"{kind} {shards} {replicas} {quota}",
+            Inspect = InspectAsync,
+            Create = link => link.CallAsync(
+                Rpcs.KeyspaceCreate,
+                new() { Name = name, Kind = kind, Groups = shards, Copies = replicas, QuotaBytes = quota }),
+            Update = link => link.CallAsync(Rpcs.KeyspaceUpdate, new() { Name = name, QuotaBytes = quota }),
+        };
+
+        async Task<SeedState> InspectAsync(SeedLink link)
+        {
+            KeyspaceListResponse list = await link.CallAsync(Rpcs.KeyspaceList, new() { Name = name });
+            if (list.Keyspaces.FirstOrDefault(one => one.Name == name) is not { } found)
+            {
+                return replicas > 1 && (await link.CallAsync(Rpcs.MemberList, new())).Members.Count < replicas
+                    ? throw new SeedException($"{replicas} replicas need as many members")
+                    : SeedState.Missing;
+            }
+
+            bool hasSplit = shards > 1 && found.Groups > shards; // A sharded keyspace does that by itself.
+            string copies = found.Copies == 0 ? "all" : $"{found.Copies}";
+            return SeedState.Same.Compare("kind", found.Kind, kind, isFixed: true)
+                .Compare("shards", $"{Math.Max(1, found.Groups)}", shards == 0 || hasSplit ? null : $"{shards}", true)
+                .Compare("replicas", copies, entry["replicas"]?.Text, isFixed: true)
+                .Compare("quota", $"{found.QuotaBytes}", entry["quota"] is null ? null : $"{quota}");
+        }
+    }
+
+    /// <summary>Reads the section <c>etcd</c>.</summary>
+    public static void ReadKeys(SeedNode section, KeyspaceSeed seed) =>
+        seed.AddData(seed.Keyspace, [.. section.Map("keys").Select(static one => Key(one.Name, one.Value))]);
+
+    private static SeedStep Key(string name, SeedNode node)
+    {
+        (ByteString key, ByteString value) = (ByteString.CopyFromUtf8(name), ByteString.CopyFromUtf8(node.Text));
+        if (key.IsEmpty || key.Length + value.Length > MaxKeyAndValueBytes)
+        {
+            throw node.Error("a key cannot be empty, and has at most 1 MiB together with its value");
+        }
+
+        return new(node, "key", name)
+        {
+            Inspect = async link => (await link.CallAsync(Rpcs.Range, new() { Key = key })).Kvs is [var found]
+                ? SeedState.OfValue(found.Value == value)
+                : SeedState.Missing,
+            Create = link => link.CallAsync(Rpcs.Txn, new()
+            {
+                Compare = { new Compare { Key = key, Target = Compare.Types.CompareTarget.Version, Version = 0 } },
+                Success = { new RequestOp { RequestPut = new() { Key = key, Value = value } } },
+            }),
+        };
+    }
+}

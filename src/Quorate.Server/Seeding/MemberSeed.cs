@@ -1,0 +1,90 @@
+using Quorate.Core;
+using Quorate.Doors.Host;
+using Quorate.Doors.Seeding;
+using Quorate.Node;
+using Quorate.Node.Logging;
+
+namespace Quorate.Seeding;
+
+/// <summary>Applies the file of <c>--seed</c> from within a member.</summary>
+internal sealed class MemberSeed(SeedFile file, INodeClient node, DoorHost doors, INodeLog log)
+{
+    /// <summary>What the health checks report meanwhile.</summary>
+    public const string Objection = "the seed file has not been applied yet";
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan WarnEvery = TimeSpan.FromSeconds(5);
+
+    public SeedFile File => file;
+
+    /// <summary>The names of the keyspaces that the seed uses.</summary>
+    public IEnumerable<string> Keyspaces => file.Keyspaces.Keys;
+
+    /// <summary>Applies all of the seed again, after a reset has emptied the cluster.</summary>
+    /// <exception cref="SeedException">A step has failed.</exception>
+    public Task ApplyAsync(CancellationToken stop) => RunAsync(journal: null, stop);
+
+    /// <summary>Returns once each step has been applied, by any member and at any time in the cluster's life.</summary>
+    /// <exception cref="SeedException">The cluster refuses a step.</exception>
+    public async Task ApplyOnceAsync(CancellationToken stop)
+    {
+        long warned = node.Time.GetTimestamp();
+        while (await TryApplyAsync(stop) is { } reason)
+        {
+            if (node.Time.GetElapsedTime(warned) >= WarnEvery)
+            {
+                log.Write(LogSeverity.Warning, "seed-waits", new LogField("reason", reason));
+                warned = node.Time.GetTimestamp();
+            }
+
+            await Task.Delay(Pause, node.Time, stop);
+        }
+    }
+
+    // Returns what the seed waits for, or null.
+    private async Task<string?> TryApplyAsync(CancellationToken stop)
+    {
+        const string Early = "all members must have started, with a release that supports --seed";
+        if (node.ClusterShard != ShardId.Cluster) { return Early; }
+        var journal = new SeedJournal(node);
+        try
+        {
+            IEnumerable<SeedStep> all = file.Steps.Concat(file.Data.SelectMany(static one => one.Entries));
+            if (await journal.HasAllAsync(all, stop)) { return null; }
+            if (node.Level < FeatureLevel.FifthRelease) { return Early; }
+            if (node.IsStandby() || node.StatusOf(ShardId.Cluster) is { IsLearner: true })
+            {
+                return "a learner or a standby member cannot apply it; start a voting member with the same --seed";
+            }
+
+            await journal.HoldAsync(held => RunAsync(journal, held), stop);
+            return null;
+        }
+        catch (SeedException e) when (e.IsTransient)
+        {
+            return e.Message;
+        }
+    }
+
+    private async Task RunAsync(SeedJournal? journal, CancellationToken stop)
+    {
+        // A new cluster requires encryption once each member has reported its key.
+        for (int i = 0; i < 100 && !node.RequiresEncryption && file.Steps.Any(static one => one.NeedsEncryption); i++)
+        {
+            await Task.Delay(Pause, node.Time, stop);
+        }
+
+        using var run = new SeedRun(file, keyspace => new MemberLink(doors, keyspace, stop), node.Time, stop)
+        {
+            Journal = journal,
+            IsAfterReset = journal is null,
+        };
+        SeedChange[] plan = await run.PlanAsync(node.RequiresEncryption);
+        await run.ApplyAsync(file.Data);
+        foreach (SeedChange skipped in plan.Where(static one => one.Action == SeedAction.Skip))
+        {
+            string reason = $"{skipped.Step} needs something that has been deleted; 'quorate apply' creates both";
+            log.Write(LogSeverity.Warning, "seed-skipped", new LogField("reason", skipped.Step.At.Locate(reason)));
+        }
+    }
+}

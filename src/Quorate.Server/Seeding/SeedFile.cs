@@ -1,0 +1,90 @@
+using Quorate.Doors;
+using Quorate.Doors.Kinds;
+using Quorate.Doors.Seeding;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
+
+namespace Quorate.Seeding;
+
+/// <summary>A seed file that has passed all checks which need no cluster.</summary>
+internal sealed class SeedFile
+{
+    private readonly OrderedDictionary<string, KeyspaceSeed> _keyspaces = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _filled = [];
+    private readonly List<string> _problems = [];
+
+    /// <summary>Reads a file, and checks it together with the files and folders that it names.</summary>
+    /// <exception cref="SeedException">It has errors. The message has a line for each.</exception>
+    public SeedFile(string path)
+    {
+        SeedNode root = SeedText.Read(path);
+        SeedSchema.Check(root);
+        KeyspaceSeed cluster = Add(root, KeyspaceRules.DefaultName, Etcd);
+        cluster.Each(root.List("keyspaces"), entry => Fill(entry, Add(entry, entry.Name, entry["kind"]?.Text ?? Etcd)));
+        cluster.Each([root], _ => Fill(root, keyspace: null));
+        UserSeed.Read(root, cluster);
+        SeedException.ThrowIfAny(_problems);
+        Steps = [.. _keyspaces.Values.SelectMany(static one => one.Steps.Prepend(one.Keyspace))];
+    }
+
+    /// <summary>Its definitions. Each comes after those that it needs.</summary>
+    public IReadOnlyList<SeedStep> Steps { get; }
+
+    /// <summary>Its keys, items and objects.</summary>
+    public IEnumerable<SeedData> Data => _keyspaces.Values.SelectMany(static one => one.Data);
+
+    /// <summary>The keyspaces that it uses, by name. They include <c>default</c>.</summary>
+    public IReadOnlyDictionary<string, KeyspaceSeed> Keyspaces => _keyspaces;
+
+    private static string Etcd => Catalog.KeyValue.Name;
+
+    /// <summary>Returns the errors of a file.</summary>
+    public static string[] ProblemsOf(string path)
+    {
+        try
+        {
+            _ = new SeedFile(path);
+            return [];
+        }
+        catch (SeedException e)
+        {
+            return e.Message.Split('\n');
+        }
+    }
+
+    /// <summary>Returns the names of the definitions in a keyspace.</summary>
+    public IEnumerable<string> NamesIn(string keyspace) =>
+        _keyspaces.GetValueOrDefault(keyspace)?.Steps.Select(static step => step.Name) ?? [];
+
+    private static SeedNode Load(SeedNode path) => File.Exists(path.FullPath)
+        ? SeedText.Read(path.FullPath)
+        : throw path.Error($"the file {path.FullPath} does not exist");
+
+    private KeyspaceSeed Add(SeedNode entry, string name, string kind)
+    {
+        var keyspace = new KeyspaceSeed(KeyspaceSteps.Declare(entry, name, kind), kind, _problems, Load);
+        return _keyspaces.TryAdd(name, keyspace) ? keyspace : throw entry.Error(name == KeyspaceRules.DefaultName
+            ? "the keyspace default always exists; put its keys under 'etcd' at the top level"
+            : $"the keyspace {name} is already declared on line {_keyspaces[name].Keyspace.At.Line}");
+    }
+
+    // A section at the top level belongs to the keyspace that its protocol's port serves.
+    private void Fill(SeedNode owner, KeyspaceSeed? keyspace)
+    {
+        if (owner[Etcd] is { } keys) { KeyspaceSteps.ReadKeys(keys, Target(keys, KeyspaceRules.DefaultName, Etcd)); }
+        foreach (DoorKind kind in DoorTable.Kinds.All)
+        {
+            SeedNode? section = kind.SeedSections.Select(name => owner[name]).OfType<SeedNode>().FirstOrDefault();
+            if (section is not null) { kind.ReadSeed(owner, Target(section, kind.Name, kind.Name)); }
+        }
+
+        KeyspaceSeed Target(SeedNode section, string usual, string kind)
+        {
+            KeyspaceSeed target = keyspace ?? _keyspaces.GetValueOrDefault(usual) ?? Add(section, usual, kind);
+            string name = target.Keyspace.Name;
+            return target.Kind != kind ? throw section.Error($"this section needs 'kind: {kind}' for keyspace {name}")
+                : _filled.Add(name) ? target
+                : throw section.Error($"the keyspace {name} also has contents under 'keyspaces'; use only one place");
+        }
+    }
+}

@@ -1,0 +1,89 @@
+using System.Security.Cryptography;
+using System.Text;
+using Quorate.Core;
+using Quorate.Doors.Seeding;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.StateMachines.Cluster;
+
+namespace Quorate.Seeding;
+
+/// <summary>A member's access to the cluster's <see cref="SeedBook"/>. All its failures are transient.</summary>
+internal sealed class SeedJournal(INodeClient node)
+{
+    private static readonly TimeSpan Lease = TimeSpan.FromMilliseconds(SeedBook.LeaseMilliseconds);
+
+    /// <summary>Returns the steps that were never applied.</summary>
+    public async Task<SeedStep[]> PendingAsync(SeedStep[] steps, CancellationToken stop)
+    {
+        using IReadView view = await ReadAsync(ReadLevel.Linearizable, stop);
+        return Array.FindAll(steps, step => !SeedBook.Contains(view, IdOf(step)));
+    }
+
+    /// <summary>True if all steps were applied.</summary>
+    public async Task<bool> HasAllAsync(IEnumerable<SeedStep> steps, CancellationToken stop)
+    {
+        using IReadView view = await ReadAsync(ReadLevel.Linearizable, stop);
+        return steps.All(step => SeedBook.Contains(view, IdOf(step)));
+    }
+
+    /// <summary>Records steps, and renews the lease.</summary>
+    public async Task RecordAsync(SeedStep[] steps, CancellationToken stop)
+    {
+        if (!await TryAsync(steps, releases: false, stop)) { throw Unavailable("this member has lost its turn"); }
+    }
+
+    /// <summary>Waits for the lease, and keeps it during some work, which is cancelled before it can expire.</summary>
+    public async Task HoldAsync(Func<CancellationToken, Task> work, CancellationToken stop)
+    {
+        while (!await TryAsync([], releases: false, stop)) { await AwaitReleaseAsync(stop); }
+        using var expiry = new CancellationTokenSource(Lease * 0.8, node.Time);
+        using var held = CancellationTokenSource.CreateLinkedTokenSource(stop, expiry.Token);
+        Task working = work(held.Token);
+        try
+        {
+            while (await Task.WhenAny(working, Task.Delay(Lease / 10, node.Time, CancellationToken.None)) != working)
+            {
+                long sent = node.Time.GetTimestamp();
+                if (held.IsCancellationRequested || !await TryAsync([], releases: false, stop)) { continue; }
+                TimeSpan left = (Lease * 0.8) - node.Time.GetElapsedTime(sent);
+                if (left > TimeSpan.Zero) { expiry.CancelAfter(left); }
+            }
+
+            await working;
+        }
+        catch (OperationCanceledException) when (!stop.IsCancellationRequested)
+        {
+            throw Unavailable("this member has lost its turn");
+        }
+        finally
+        {
+            await working.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await TryAsync([], releases: true, stop);
+        }
+    }
+
+    private static SeedException Unavailable(string reason) => new(reason) { IsTransient = true };
+
+    // Clusters store these ids. If one changed, the next start would bring back what has been deleted.
+    private static byte[] IdOf(SeedStep step) => SHA256.HashData(Encoding.UTF8.GetBytes(
+        $"{step.Keyspace}\0{step.Type}\0{step.Scope}\0{step.Name}\0{step.Settings}"))[..SeedBook.IdBytes];
+
+    // It returns after a second at most, because only a command finds out that a lease has expired.
+    private async Task AwaitReleaseAsync(CancellationToken stop)
+    {
+        for (int i = 0; i < 50; i++)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(20), node.Time, stop);
+            using IReadView view = await ReadAsync(ReadLevel.Local, stop);
+            if (!SeedBook.IsLeased(view)) { return; }
+        }
+    }
+
+    private async Task<bool> TryAsync(SeedStep[] steps, bool releases, CancellationToken stop) =>
+        await node.ProposeAsync(ShardId.Cluster, SeedBook.Command(node.Node, steps.Select(IdOf), releases), stop)
+            is { Outcome: RequestOutcome.Done, Reply.Span: [1] };
+
+    private async Task<IReadView> ReadAsync(ReadLevel level, CancellationToken stop) =>
+        (await node.ReadAsync(ShardId.Cluster, level, stop)).View ?? throw Unavailable("the cluster has no quorum");
+}

@@ -1,0 +1,221 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Quorate.Doors.Seeding;
+using Quorate.Settings;
+using YamlDotNet.Core;
+using YamlDotNet.Core.Events;
+
+namespace Quorate.Seeding;
+
+/// <summary>Parses a file of YAML or JSON. Errors never quote a value, because it may be a password.</summary>
+internal sealed partial class SeedText
+{
+    private const int MaxBytes = 16 * 1024 * 1024;
+    private const int MaxDepth = 30;
+    private const int MaxAliasedBytes = 4 * MaxBytes;
+
+    private readonly string _path;
+    private readonly byte[] _utf8;
+    private readonly Dictionary<string, SeedNode> _anchors = new(StringComparer.Ordinal);
+    private long _line = 1;
+    private int _counted; // The bytes of JSON whose line breaks are in _line.
+    private long _aliasedBytes;
+
+    private SeedText(string path, byte[] utf8) => (_path, _utf8) = (path, utf8);
+
+    /// <summary>Reads a file.</summary>
+    /// <exception cref="SeedException">It cannot be read or parsed.</exception>
+    public static SeedNode Read(string path)
+    {
+        byte[] utf8 = ConfigText.Read(path, out string problem, MaxBytes) ?? throw new SeedException(problem);
+        var text = new SeedText(path, utf8);
+        bool isJson = Path.GetExtension(path).ToUpperInvariant() is not (".YAML" or ".YML")
+            && utf8.AsSpan().TrimStart(" \t\r\n"u8) is [(byte)'{' or (byte)'[' or (byte)'/', ..];
+        return isJson ? text.ReadJson() : text.ReadYaml();
+    }
+
+    // Anything else, such as 007 or "no", stays a string.
+    private static JsonValueKind KindOf(string plain) => plain switch
+    {
+        "" or "~" or "null" or "Null" or "NULL" => JsonValueKind.Null,
+        "true" or "True" or "TRUE" => JsonValueKind.True,
+        "false" or "False" or "FALSE" => JsonValueKind.False,
+        _ => JsonNumber().IsMatch(plain) ? JsonValueKind.Number : JsonValueKind.String,
+    };
+
+    [GeneratedRegex(@"\A-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?\z")]
+    private static partial Regex JsonNumber();
+
+    private SeedException Error(long line, string problem) => new($"{_path} line {line}: {problem}");
+
+    private SeedNode Mapping(long line, List<(string Name, SeedNode Value)> fields, List<SeedNode> merged)
+    {
+        var names = new HashSet<string>(StringComparer.Ordinal);
+        foreach ((string name, SeedNode value) in fields)
+        {
+            if (!names.Add(name)) { throw value.Error($"'{name}' occurs twice"); }
+        }
+
+        fields.AddRange(merged.SelectMany(static one => one.Fields).Where(one => names.Add(one.Name)));
+        return new(_path, line, JsonValueKind.Object) { Fields = fields };
+    }
+
+    private SeedNode ReadJson()
+    {
+        var json = new Utf8JsonReader(
+            _utf8,
+            new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip, MaxDepth = MaxDepth });
+        try
+        {
+            json.Read();
+            SeedNode root = ReadJson(ref json, LineOf(ref json));
+            json.Read(); // It throws if anything follows.
+            return root;
+        }
+        catch (JsonException e)
+        {
+            throw Error(
+                e.LineNumber + 1 ?? _line,
+                $"the text is not valid JSON at column {e.BytePositionInLine + 1}. Check the commas, brackets, double "
+                + $"quotes and backslashes, and nest at most {MaxDepth} levels");
+        }
+        catch (InvalidOperationException)
+        {
+            throw Error(_line, "a string is not valid Unicode");
+        }
+    }
+
+    private long LineOf(ref Utf8JsonReader json)
+    {
+        _line += _utf8.AsSpan(_counted..(int)json.TokenStartIndex).Count((byte)'\n');
+        _counted = (int)json.TokenStartIndex;
+        return _line;
+    }
+
+    private SeedNode ReadJson(ref Utf8JsonReader json, long line)
+    {
+        switch (json.TokenType)
+        {
+            case JsonTokenType.StartObject:
+                List<(string, SeedNode)> fields = [];
+                while (json.Read() && json.TokenType != JsonTokenType.EndObject)
+                {
+                    (long at, string name) = (LineOf(ref json), json.GetString()!);
+                    json.Read();
+                    fields.Add((name, ReadJson(ref json, at)));
+                }
+
+                return Mapping(line, fields, []);
+            case JsonTokenType.StartArray:
+                List<SeedNode> items = [];
+                while (json.Read() && json.TokenType != JsonTokenType.EndArray)
+                {
+                    items.Add(ReadJson(ref json, LineOf(ref json)));
+                }
+
+                return new(_path, line, JsonValueKind.Array) { Items = items };
+            case JsonTokenType.String:
+                return new(_path, line, JsonValueKind.String, json.GetString()!);
+            default:
+                string text = Encoding.UTF8.GetString(json.ValueSpan);
+                return new(_path, line, KindOf(text), text);
+        }
+    }
+
+    private SeedNode ReadYaml()
+    {
+        string text = Encoding.UTF8.GetString(_utf8);
+        var yaml = new Parser(new StringReader(text));
+        try
+        {
+            SeedNode? root = null;
+            yaml.Consume<StreamStart>();
+            while (yaml.TryConsume<DocumentStart>(out _))
+            {
+                SeedNode document = ReadYaml(yaml, at: null, depth: 0);
+                yaml.Consume<DocumentEnd>();
+                if (document.Kind == JsonValueKind.Null) { continue; }
+                root = root is null ? document : throw document.Error("a second document begins; remove the '---'");
+            }
+
+            return root ?? throw Error(1, "the file is empty");
+        }
+        catch (YamlException e)
+        {
+            // For a tab, the parser names the line on which the block begins.
+            int tab = Array.FindIndex(text.Split('\n'), static line => line.TrimStart(' ').StartsWith('\t')) + 1;
+            throw tab > 0 && (tab == e.Start.Line || e.Message.Contains(" tab", StringComparison.Ordinal))
+                ? Error(tab, "YAML must be indented with spaces, not with tabs")
+                : Error(Math.Max(e.Start.Line, _line), $"the text is not valid YAML: {e.Message.TrimEnd('.')}");
+        }
+        catch (Exception e) when (e is InvalidOperationException or ArgumentException)
+        {
+            throw Error(_line, "the text is not valid YAML from here on. Check the brackets and quotes");
+        }
+    }
+
+    private SeedNode ReadYaml(Parser yaml, long? at, int depth)
+    {
+        ParsingEvent first = yaml.Consume<ParsingEvent>();
+        _line = first.Start.Line;
+        long line = at ?? _line;
+        if (first is AnchorAlias alias)
+        {
+            SeedNode known = _anchors.GetValueOrDefault(alias.Value.Value)
+                ?? throw Error(line, "the alias has no anchor. Put a value that begins with * in quotes");
+            Charge(known, depth);
+            return new(_path, line, known.Kind, known.Text) { Items = known.Items, Fields = known.Fields };
+        }
+
+        var start = (NodeEvent)first;
+        if (depth > MaxDepth) { throw Error(line, $"the values are nested more than {MaxDepth} levels deep"); }
+        if (!start.Tag.IsEmpty && start.Tag.Value != "tag:yaml.org,2002:str")
+        {
+            throw Error(line, "YAML tags are not supported. Put a value that begins with ! in quotes");
+        }
+
+        SeedNode node = start switch
+        {
+            Scalar { Style: ScalarStyle.Plain, Tag.IsEmpty: true } plain =>
+                new(_path, line, KindOf(plain.Value), plain.Value),
+            Scalar quoted => new(_path, line, JsonValueKind.String, quoted.Value),
+            SequenceStart => ReadSequence(yaml, line, depth + 1),
+            _ => ReadMapping(yaml, line, depth + 1),
+        };
+        if (!start.Anchor.IsEmpty) { _anchors[start.Anchor.Value] = node; }
+        return node;
+    }
+
+    private SeedNode ReadSequence(Parser yaml, long line, int depth)
+    {
+        List<SeedNode> items = [];
+        while (!yaml.TryConsume<SequenceEnd>(out _)) { items.Add(ReadYaml(yaml, at: null, depth)); }
+        return new(_path, line, JsonValueKind.Array) { Items = items };
+    }
+
+    private SeedNode ReadMapping(Parser yaml, long line, int depth)
+    {
+        List<(string, SeedNode)> fields = [];
+        List<SeedNode> merged = [];
+        while (!yaml.TryConsume<MappingEnd>(out _))
+        {
+            SeedNode key = ReadYaml(yaml, at: null, depth);
+            if (key.Kind is JsonValueKind.Object or JsonValueKind.Array) { throw key.Error("a name must be a string"); }
+            SeedNode value = ReadYaml(yaml, key.Line, depth);
+            if (key.Text != "<<" || value.IsScalar) { fields.Add((key.Text, value)); }
+            else { merged.AddRange([value, .. value.Items]); }
+        }
+
+        return Mapping(line, fields, merged);
+    }
+
+    // Aliases of aliases can make a few lines stand for more than any memory holds.
+    private void Charge(SeedNode node, int depth)
+    {
+        _aliasedBytes += 64 + node.Text.Length;
+        if (_aliasedBytes > MaxAliasedBytes || depth > MaxDepth) { throw Error(_line, "the aliases expand too far"); }
+        foreach (SeedNode item in node.Items) { Charge(item, depth + 1); }
+        foreach ((_, SeedNode value) in node.Fields) { Charge(value, depth + 1); }
+    }
+}
