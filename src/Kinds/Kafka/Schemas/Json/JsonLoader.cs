@@ -143,6 +143,8 @@ internal sealed class JsonLoader(JsonSchema schema, Budget budget, Action<JsonLo
             "const" => new HashSet<string> { ValueText(value) },
             "enum" => isArray ? value.EnumerateArray().Select(ValueText).ToHashSet() : throw Wrong("an array"),
             "items" when isArray => List(),
+            "allOf" or "anyOf" when isArray => List().Zip(value.EnumerateArray())
+                .DistinctBy(one => budget.Pay(ValueText(one.Second))).Select(static one => one.First).ToArray(),
             "allOf" or "anyOf" or "oneOf" or "prefixItems" => isArray ? List() : throw Wrong("an array of schemas"),
             "items" or "additionalItems" or "unevaluatedItems" or "contains" or "additionalProperties"
                 or "unevaluatedProperties" or "propertyNames" or "not" or "if" or "then" or "else" => Load(at),

@@ -80,6 +80,7 @@ internal sealed class ProtoOptions(ProtoFile file, Budget budget)
     {
         string text => ProtoLexer.Quote(text),
         byte[] bytes => $"\"{ProtoLexer.Escape(bytes)}\"",
+        0f or 0d when double.IsNegative(Convert.ToDouble(value, CultureInfo.InvariantCulture)) => "-0.0",
         Int128 number when field.Enum?.NameOf.GetValueOrDefault((int)number) is { } name => name,
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!.ToLowerInvariant()
             .Replace("infinity", "inf", StringComparison.Ordinal),

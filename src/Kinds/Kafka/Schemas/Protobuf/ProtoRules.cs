@@ -56,6 +56,7 @@ internal static class ProtoRules
     private static string? MessageFault(ProtoMessage message)
     {
         DescriptorProto proto = message.Proto;
+        if (proto.Options?.MessageSetWireFormat == true) { return "the MessageSet format is not supported"; }
         if (message.File.IsProto3 && proto.ExtensionRange.Count > 0) { return "proto3 has no extension ranges"; }
         if (!proto.Field.Where(static one => one.HasOneofIndex).Select(static one => one.OneofIndex).ToHashSet()
             .SetEquals(Enumerable.Range(0, proto.OneofDecl.Count)))

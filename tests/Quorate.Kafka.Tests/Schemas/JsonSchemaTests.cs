@@ -1,0 +1,88 @@
+using Quorate.Kafka.Schemas;
+using Xunit;
+using static Quorate.Kafka.Tests.Schemas.Samples;
+
+namespace Quorate.Kafka.Tests.Schemas;
+
+public sealed class JsonSchemaTests
+{
+    private const string Modern = "'$schema':'https://json-schema.org/draft/2020-12/schema'";
+    private const string Closed = "'additionalProperties':false";
+    private const string HasA = "'properties':{'a':{'type':'string'}}";
+
+    [Fact]
+    public void Only_the_normalized_form_sorts()
+    {
+        Schema schema = Json("{ 'type': 'number', 'enum': [2, 1.0] }");
+        Assert.Equal(Quoted("{'type':'number','enum':[2,1.0]}"), schema.Canonical);
+        Assert.Equal(Quoted("{'enum':[2,1.0],'type':'number'}"), schema.Normalized);
+        Assert.Equal("[2]", schema.Decode("[ 2 ]"u8.ToArray()));
+    }
+
+    [Theory]
+    [InlineData("[]", "an object or a Boolean")]
+    [InlineData("{'type':'record'}", "not a type")]
+    [InlineData("{'properties':{'a':{'minLength':-1}}}", "#/properties/a/minLength")]
+    [InlineData("{'required':true}", "array of strings")]
+    [InlineData("{'$ref':'#'}", "circle")]
+    [InlineData("{'$ref':'#/definitions/a'}", "neither in this schema")]
+    [InlineData("{'$ref':'other.json'}", "reads no files or URLs")]
+    public void An_invalid_schema_is_refused(string text, string reason) => AssertRefused(reason, () => Json(text));
+
+    [Theory]
+    [InlineData("'type':'number'", "'type':'integer'", null)]
+    [InlineData("'type':'integer'", "'type':'number'", "TYPE_NARROWED")]
+    [InlineData("'type':['null','string']", "'type':'string'", null)]
+    [InlineData("'type':['number','integer']", "'type':['integer','number']", null)]
+    [InlineData("'type':['null','string']", "'type':['null','string','array']", "SUM_TYPE_NARROWED")]
+    [InlineData("'type':'string','enum':['a']", "'type':'string','enum':['a','b']", "ENUM_ARRAY_NARROWED")]
+    [InlineData("'allOf':[{'const':1},{'const':1}]", "'allOf':[{'const':1}]", null)]
+    [InlineData("'enum':[1.0,2]", "'enum':[1]", null)]
+    [InlineData("'maxLength':1", "'maxLength':2", "MAX_LENGTH_DECREASED")]
+    [InlineData("'minimum':1,'multipleOf':0.1", "'minimum':2,'multipleOf':0.3", null)]
+    [InlineData("'minimum':1,'exclusiveMinimum':true", "'minimum':1", "EXCLUSIVE_MINIMUM_ADDED")]
+    [InlineData("'pattern':'a'", "'pattern':'b'", "PATTERN_CHANGED")]
+    [InlineData("'not':{'type':'number'}", "'not':{'type':'integer'}", "NOT_TYPE_EXTENDED")]
+    [InlineData(HasA, "'type':'object'", "PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL at #/properties/a")]
+    [InlineData(HasA, Closed, null)]
+    [InlineData(HasA, "'patternProperties':{'^a':{'type':'string'}}", null)]
+    [InlineData(HasA, "'patternProperties':{'(?=a)':{'type':'string'}}", "cannot be decided")]
+    [InlineData(Closed, $"{HasA},{Closed}", "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL")]
+    [InlineData(Closed, "'type':'object'", "ADDITIONAL_PROPERTIES_REMOVED")]
+    [InlineData($"{HasA},'required':['a']", HasA, "REQUIRED_ATTRIBUTE_ADDED")]
+    [InlineData("'properties':{'a':{'default':1}},'required':['a']", HasA, null)]
+    [InlineData("'dependencies':{'a':['b','c']}", "'dependencies':{'a':['b']}", "'c'")]
+    [InlineData($"{Modern},'prefixItems':[{{}},{{'type':'null'}}]", "'items':[{}],'additionalItems':false", null)]
+    [InlineData("'items':[{},{'type':'null'}]", "'items':[{}]", "#/items/1")]
+    [InlineData("'if':{'const':1},'then':false", "'if':{'const':2},'then':false", "cannot be decided")]
+    [InlineData("'if':{'const':1},'then':false", "'if':{'const':1},'then':false", null)]
+    [InlineData("'$ref':'#/x/a~1b','x':{'a/b':{}},'type':'null'", "'type':'string'", null)]
+    [InlineData(Modern + ",'$ref':'#a','$defs':{'x':{'$anchor':'a'}},'type':'null'", "'type':'string'", "TYPE_CHANGED")]
+    public void Schemas_are_compared(string reader, string writer, string? problem) =>
+        AssertProblem(problem, Json($"{{{reader}}}"), Json($"{{{writer}}}"));
+
+    [Theory]
+    [InlineData("part.json")]
+    [InlineData("./part.json")]
+    [InlineData("urn:shop:part")]
+    public void A_reference_is_found_by_its_name_or_its_id(string uri)
+    {
+        AssertProblem("TYPE_NARROWED at part.json#/$defs/a", Using("integer"), Using("number"));
+
+        Schema Using(string type) => Json(
+            $"{{'$ref':'{uri}#/$defs/a'}}",
+            new SchemaReference("part.json", Json("{'$id':'urn:shop:part','$defs':{'a':{'type':'" + type + "'}}}")));
+    }
+
+    // The list looks compatible while the node is in progress, and the node's failure is hidden by an alternative.
+    [Fact]
+    public void A_success_that_rests_on_a_wrong_assumption_is_forgotten()
+    {
+        AssertProblem("TYPE_CHANGED", Graph("{'anyOf':[{'$ref':'#/node'},{}]}", "null"), Graph(null, "string"));
+
+        static Schema Graph(string? first, string type) => Json($$$"""
+            {'items':[{{{first ?? "{'$ref':'#/node'}"}}},{'$ref':'#/list'}],
+             'node':{'items':[{'$ref':'#/list'},{'type':'{{{type}}}'}]}, 'list':{'items':{'$ref':'#/node'}} }
+            """);
+    }
+}
