@@ -61,6 +61,12 @@ public sealed class SchemaLimitTests
     }
 
     [Fact]
+    public void A_pattern_with_nested_repetitions_is_paid_for_before_it_runs() => AssertProblem(
+        "too complex",
+        Json("{'properties':{'" + Repeat(200, _ => "ab") + "':true}}"),
+        Json("{'patternProperties':{'(.*a.{0,30}){30}c':true}}"));
+
+    [Fact]
     public void Ten_thousand_fields_are_within_the_limits() => Assert.All(
         [
             Avro("{'type':'record','name':'shop.Order','fields':["

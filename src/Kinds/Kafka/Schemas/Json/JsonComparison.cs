@@ -257,12 +257,23 @@ internal sealed class JsonComparison : PairComparison<JsonRule>
 
     private bool Matches(string pattern, string name)
     {
-        Budget.Spend((1L + name.Length) * (1 + pattern.Length));
+        Budget.Spend(pattern.Length <= MaxPatternLength ? 1 : int.MaxValue);
+
+        // The engine unrolls repetitions such as {1,30}, and nested ones multiply.
+        double size = 1 + pattern.Length;
+        foreach (string rest in pattern.Split('{').Skip(1))
+        {
+            int most = rest.Split('}')[0].Split(',')
+                .Max(static bound => int.TryParse(bound, out int count) ? Math.Max(count, 1) : 1);
+            size = pattern.Contains("){", StringComparison.Ordinal) ? size * most : size + most;
+        }
+
+        Budget.Spend((long)Math.Min((1 + name.Length) * size, int.MaxValue));
         try
         {
             if (!_patterns.TryGetValue(pattern, out Regex? regex))
             {
-                Budget.Spend(pattern.Length <= MaxPatternLength ? PatternSteps : int.MaxValue);
+                Budget.Spend(PatternSteps);
                 _patterns[pattern] = regex = new(pattern, RegexOptions.NonBacktracking, TimeSpan.FromSeconds(2));
             }
 
