@@ -91,6 +91,27 @@ public sealed class PlaintextRouteTests : IDisposable
         ];
     }
 
+    [Fact]
+    public async Task Release_4_saves_only_encrypted_snapshots_also_through_a_member_without_the_keyspace()
+    {
+        ServerProcess first = Start("a", MasterKey), second = Start("b", MasterKey, $"--join={Url(first.ClientPort)}");
+        await Eventually.HoldsAsync(() => ExpectAsync(first, 0, "", "keyspace", "update", "default", "--replicas=1"));
+        await Eventually.TrueAsync(async () => await ReplicasAsync(first) + await ReplicasAsync(second) == 3);
+        string released = Release.Build(Release.Fourth);
+        foreach (ServerProcess member in _servers)
+        {
+            string[] save = ["snapshot", "save", In($"{member.ClientPort}.db"), "--endpoints", Url(member.ClientPort)];
+            Assert.Contains(Allow, Tool.Run(Tool.Find("etcdctl"), save).Error, StringComparison.Ordinal);
+            Assert.Equal(3, Tool.Run(released, save).ExitCode);
+            Tool.Run(released, [.. save, BackupKey]).Succeeded();
+        }
+
+        // Each member also has the cluster's own shard.
+        static async Task<int> ReplicasAsync(ServerProcess member) => (await GetAsync(member.ClientPort, "metrics"))
+            .Split('\n').Where(static line => line.StartsWith("quorate_loop_replicas", StringComparison.Ordinal))
+            .Sum(static line => line[^1] - '0');
+    }
+
     // The cluster cannot record that it requires encryption, because one member has never reported.
     [Fact]
     public void A_late_founder_without_a_key_gets_no_data()

@@ -29,7 +29,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
 
     private static readonly RpcError WouldBePlaintext = new(
         GrpcStatus.FailedPrecondition,
-        "the data is encrypted at rest, and this client would save it in plaintext; use a current 'quorate snapshot "
+        "the data is encrypted at rest, and this client would save it in plaintext; use 'quorate snapshot "
         + "save' with --backup-key-file, or start the members with --allow-unencrypted-snapshots");
 
     private readonly MemberServices _member = served.Member;
@@ -48,8 +48,8 @@ internal sealed class BackupAdmin(ServedKeyspace served)
         if (read.Request is not SnapshotRequest request) { return read.Error ?? RpcErrors.CutShort; }
         if (request.Pinned is { } pinned) { return await SendPinned(stream, pinned, call).ConfigureAwait(false); }
 
-        // Cluster backups, which are pinned or read shard by shard, make the check without announcing it.
-        if (!request.ChecksEncryption && !request.ShardByShard
+        // The commands of release 4 make the check without announcing it. Older ones send the same bytes.
+        if (!request.ChecksEncryption && !request.ShardByShard && !call.IsOwnClient
             && _node is { HasEncryptedData: true, AllowsUnencryptedSnapshots: false })
         {
             return WouldBePlaintext;

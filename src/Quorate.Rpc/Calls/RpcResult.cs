@@ -48,6 +48,12 @@ internal readonly record struct RpcCall(
     /// <summary>The client's address, for the audit log; null if it is not known.</summary>
     public string? From { get; init; }
 
+    /// <summary>
+    /// True for gRPC without a user agent, which gRPC's libraries always send and Quorate's client never does. Any
+    /// client can imitate that, so it must give no right.
+    /// </summary>
+    public bool IsOwnClient { get; init; }
+
     /// <summary>How fresh its reads must be; null: as its message says.</summary>
     public ReadWish? Reads { get; init; }
 

@@ -52,6 +52,7 @@ internal abstract class GrpcRoute(RpcService service, int maxMessageBytes, DoorM
             stream.RequiresLeader, stream.Stop, stream.User, stream.Token ?? TokenHeader.WithoutBearer(stream.Authorization))
         {
             From = stream.Client,
+            IsOwnClient = !stream.HasUserAgent,
             Reads = ReadWish.Of(stream.ReadLevel, stream.Connection.Port?.ReadLevel, stream.TellServed),
             OwnLease = stream.OwnLease is not null && long.TryParse(stream.OwnLease, out long lease) ? lease : 0,
             MayGoOnElsewhere = stream.OwnLease is not null && stream.Connection.IsOfMember ? () => stream.Connection.HasEnded : null,

@@ -61,6 +61,8 @@ internal sealed class Http2Stream : IHeaderSink
 
     public bool RequiresLeader { get; private set; }
 
+    public bool HasUserAgent { get; private set; }
+
     /// <summary>The id that a lease gets which is made for this call: whoever is asked again finds what was done before.</summary>
     public string? OwnLease { get; set; }
 
@@ -152,6 +154,7 @@ internal sealed class Http2Stream : IHeaderSink
         to.Add("content-type"u8, ContentType);
         to.Add("grpc-encoding"u8, Encoding);
         to.Add("hasleader"u8, RequiresLeader ? "true" : null);
+        to.Add("user-agent"u8, HasUserAgent ? "-" : null);
         to.Add("token"u8, Token);
         to.Add("authorization"u8, Authorization);
         to.Add("quorate-keyspace"u8, Keyspace);
@@ -192,6 +195,7 @@ internal sealed class Http2Stream : IHeaderSink
     /// <inheritdoc/>
     public void TakeOther(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {
+        HasUserAgent |= name.SequenceEqual("user-agent"u8);
         if (IsGrpc) { return; } // It has no use for them.
         _otherHeaders.Write(name);
         _otherHeaders.Write("\n"u8);
@@ -261,7 +265,7 @@ internal sealed class Http2Stream : IHeaderSink
         (Method, Authority, Path, ContentType, Encoding, Timeout, Token, Authorization, Keyspace, TraceParent, ReadLevel, OwnLease, Served, _toldUser) = (null, null, null, null, null, null, null, null, null, null, null, null, null, null);
         _toldClient = null;
         _otherHeaders.ResetWrittenCount();
-        RequiresLeader = IsGrpc = HasSentHeaders = RemoteHasEnded = HasEnded = IsDispatched = false;
+        RequiresLeader = HasUserAgent = IsGrpc = HasSentHeaders = RemoteHasEnded = HasEnded = IsDispatched = false;
         Call = null;
         WindowOpened = null;
         Uncredited = 0;
