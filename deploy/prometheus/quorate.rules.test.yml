@@ -8,6 +8,7 @@ tests:
       - {series: 'quorate_certificate_expiry_timestamp_seconds{instance="a", side="peer", certificate="server"}', values: '6000x120'}
       - {series: 'quorate_certificate_start_timestamp_seconds{instance="a", side="peer", certificate="ca"}', values: '-300000000x120'}
       - {series: 'quorate_certificate_expiry_timestamp_seconds{instance="a", side="peer", certificate="ca"}', values: '2000000x120'}
+      - {series: 'quorate_audit_log_failing{instance="a"}', values: '0x10 1x110'}
       - {series: 'quorate_audit_events_dropped_total{instance="a"}', values: '0x10 3x110'}
     alert_rule_test:
       - {eval_time: 70m, alertname: QuorateCertificateExpiresSoon}
@@ -27,6 +28,14 @@ tests:
             exp_annotations:
               summary: the server certificate on the peer side of a has expired
               description: New connections fail. Replace the file. The member loads it without a restart.
+      - {eval_time: 9m, alertname: QuorateAuditLogFails}
+      - eval_time: 12m
+        alertname: QuorateAuditLogFails
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: a cannot write its audit log
+              description: It confirms no audited change. Free space, or repair the destination.
       - {eval_time: 9m, alertname: QuorateAuditEventsDropped}
       - eval_time: 12m
         alertname: QuorateAuditEventsDropped

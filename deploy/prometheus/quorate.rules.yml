@@ -220,6 +220,12 @@ groups:
         annotations:
           summary: "the clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off"
           description: The cluster follows the other clocks only while they are the majority. Check the time service of that host.
+      - alert: QuorateAuditLogFails
+        expr: quorate_audit_log_failing > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its audit log"
+          description: It confirms no audited change. Free space, or repair the destination.
       - alert: QuorateAuditEventsDropped
         expr: increase(quorate_audit_events_dropped_total[15m]) > 0
         labels: {severity: warning}

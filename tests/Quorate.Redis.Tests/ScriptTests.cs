@@ -76,7 +76,7 @@ public sealed class ScriptTests
         Assert.Equal("$1 1", _redis.Do("GET a"));
         Assert.Equal(":200", _redis.Do("HLEN large"));
         Assert.Equal(":2", _redis.Do("DBSIZE"));
-        Assert.Equal(["denied  flushall"], _redis.Heard.Lines); // Only the audit log hears of the attempt.
+        Assert.Empty(_redis.Heard.Lines);
         Assert.Equal(before, Rows());
     }
 

@@ -186,6 +186,7 @@ public sealed class DashboardServer : IFrontDoor
         ];
         string? refusal = _options.OnlyShows ?? (AudienceOf(session).Source.MayAct ? null : RightsSource.OnlyRoot);
         DashboardAnswer? answer = null;
+        AuditReceipt line;
         try
         {
             answer = refusal is null
@@ -194,13 +195,15 @@ public sealed class DashboardServer : IFrontDoor
         }
         finally
         {
-            Audit(context, "dashboard-action", session.User, answer?.Status, keyspace, details);
+            line = Audit(context, "dashboard-action", session.User, answer?.Status, keyspace, details);
         }
 
         _log.Write(
             answer.Status < 400 ? LogSeverity.Info : LogSeverity.Warning, "admin-action",
             new("action", route.Path), new("user", session.User), new("from", session.From), new("outcome", answer.Outcome ?? (answer.Status < 400 ? "done" : "refused")));
-        return answer;
+        return answer.Status >= 400 || await line.WaitAsync()
+            ? answer
+            : DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, AuditReceipt.Failure);
     }
 
     // Some pages read a replica without passing through its door.
@@ -230,13 +233,13 @@ public sealed class DashboardServer : IFrontDoor
         user is null ? check : _host.Options.Audit.WatchLoginAsync(
             check, "dashboard", keyspace, user, context.Connection.RemoteIpAddress?.ToString() ?? "");
 
-    private void Audit(
+    private AuditReceipt Audit(
         HttpContext context, string name, string user, int? status, string keyspace,
         params ImmutableArray<LogField> details)
     {
         AuditOutcome outcome = AuditTerms.OutcomeOf(status);
         string from = context.Connection.RemoteIpAddress?.ToString() ?? "";
-        _host.Options.Audit.Write(new(name, "dashboard", keyspace, user, from, outcome) { Details = details });
+        return _host.Options.Audit.Write(new(name, "dashboard", keyspace, user, from, outcome) { Details = details });
     }
 
     private async ValueTask<DashboardAnswer> CallAsync(

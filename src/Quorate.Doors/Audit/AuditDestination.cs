@@ -1,3 +1,7 @@
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+using Quorate.Node.Files;
+
 namespace Quorate.Doors.Audit;
 
 /// <summary>Opens the destination that <c>--audit-log</c> names.</summary>
@@ -11,17 +15,23 @@ internal static class AuditDestination
 
     /// <summary>Returns the function that appends to a destination; null if the name is empty.</summary>
     /// <exception cref="IOException">The file cannot be written.</exception>
-    public static Action<byte[]>? Open(string name)
+    public static AppendLines? Open(string name)
     {
         if (name.Length == 0) { return null; }
         if (!IsFile(name))
         {
             Stream stream = name == "stdout" ? Console.OpenStandardOutput() : Console.OpenStandardError();
-            return lines => stream.Write(lines);
+            return (lines, flush) =>
+            {
+                stream.Write(lines);
+                if (!flush || Platform.IsWindows) { return; }
+                using var redirected = new SafeFileHandle(name == "stdout" ? 1 : 2, ownsHandle: false);
+                Flush(redirected);
+            };
         }
 
         string path = Path.GetFullPath(name);
-        try { Append(path, []); }
+        try { Append(path, [], flush: false); }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new IOException(
@@ -30,14 +40,41 @@ internal static class AuditDestination
                 e);
         }
 
-        return lines =>
+        (long end, bool mayBeNew) = (0, true);
+        return (lines, flush) =>
         {
-            lock (Gate) { Append(path, lines); }
+            lock (Gate)
+            {
+                long start = Append(path, lines, flush);
+                (end, mayBeNew) = (start + lines.Length, mayBeNew || start != end);
+                if (!flush || !mayBeNew) { return; }
+                FlushName(path);
+                mayBeNew = false;
+            }
         };
     }
 
-    // The file is opened for each write, so a tool can rotate it without a signal.
-    private static void Append(string path, byte[] lines)
+    // A pipe, a socket or a terminal has nothing to flush.
+    private static void Flush(SafeFileHandle file)
+    {
+        if (Platform.IsWindows) { RandomAccess.FlushToDisk(file); }
+        else if (Libc.Flush(file, SyncMode.Durable) != 0 && Marshal.GetLastPInvokeError() is var error
+            && error is not (Libc.InvalidArgument or Libc.BadFile) && error != Platform.Numbers.NotSupported)
+        {
+            throw new IOException(Marshal.GetPInvokeErrorMessage(error));
+        }
+    }
+
+    // The member may write the file without the right to read its directory.
+    private static void FlushName(string path)
+    {
+        if (Platform.IsWindows) { return; }
+        using SafeFileHandle directory = Libc.OpenDirectory(Path.GetDirectoryName(path)!);
+        if (!directory.IsInvalid) { Flush(directory); }
+    }
+
+    // The file is opened for each write, so a tool can rotate it without a signal. Returns the lines' position.
+    private static long Append(string path, ReadOnlySpan<byte> lines, bool flush)
     {
         var options = new FileStreamOptions
         {
@@ -56,7 +93,12 @@ internal static class AuditDestination
         }
 
         long end = file.CanSeek ? file.Position : 0;
-        try { file.Write(lines); }
+        try
+        {
+            file.Write(lines);
+            if (flush && file.CanSeek) { Flush(file.SafeFileHandle); }
+            return end;
+        }
         catch (Exception) when (file.CanSeek && file.Length > end)
         {
             file.SetLength(end); // The caller writes all of these lines again.

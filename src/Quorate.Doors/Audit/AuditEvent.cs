@@ -38,6 +38,9 @@ internal sealed record AuditEvent(
     /// <summary>The class of the operation. Default: one that is always recorded.</summary>
     public AuditClass Class { get; init; } = Name == Login ? AuditClass.Session : AuditClass.Admin;
 
+    /// <summary>True if a part of the request may have succeeded despite the outcome.</summary>
+    public bool MayBePartial { get; init; }
+
     /// <summary>The error that the client got; null if there was none.</summary>
     public string? Reason { get; init; }
 

@@ -5,7 +5,7 @@ using Quorate.Node.Logging;
 namespace Quorate.Doors.Audit;
 
 /// <summary>
-/// Decides which events get a line of the audit log. A caller never waits for the destination. Thread-safe.
+/// Decides which events get a line of the audit log. Thread-safe.
 /// </summary>
 /// <remarks>
 /// Any client can cause logins and refusals at will. Their repeats within a minute are therefore counted in one line,
@@ -38,7 +38,7 @@ internal sealed class AuditLog : IAsyncDisposable
     /// <param name="member">The id of this member.</param>
     /// <param name="log">Gets a line if the destination fails.</param>
     /// <param name="clock">Gives the time of the lines.</param>
-    public AuditLog(Action<byte[]>? append, ulong member, INodeLog log, TimeProvider clock)
+    public AuditLog(AppendLines? append, ulong member, INodeLog log, TimeProvider clock)
     {
         (_member, _log, _clock) = (member, log, clock);
         if (append is null) { return; }
@@ -55,6 +55,9 @@ internal sealed class AuditLog : IAsyncDisposable
     /// <summary>The number of events that were lost to a limit or to a failure of the destination.</summary>
     public long Dropped => Interlocked.Read(ref _dropped);
 
+    /// <summary>True while the destination fails, so that no audited change is confirmed.</summary>
+    public bool IsFailing => _writer is { IsFailing: true };
+
     /// <summary>The keyspaces whose reads and writes are recorded. An asterisk stands for all.</summary>
     public ImmutableArray<string> DataKeyspaces { get; init; } = [];
 
@@ -68,23 +71,27 @@ internal sealed class AuditLog : IAsyncDisposable
             || (sort != AuditClass.Session && RecordsData(keyspace)));
 
     /// <summary>Records a login, or an event that the log <see cref="Wants"/>.</summary>
-    public void Write(AuditEvent audited)
+    /// <returns>What the reply to a change must wait for.</returns>
+    public AuditReceipt Write(AuditEvent audited)
     {
         bool isLogin = audited.Name == AuditEvent.Login;
-        if (!(isLogin ? IsOn : Wants(audited.Class, audited.Keyspace, audited.Outcome))) { return; }
+        if (!(isLogin ? IsOn : Wants(audited.Class, audited.Keyspace, audited.Outcome))) { return default; }
         string body = AuditLine.Body(audited);
         bool isAdmin = audited.Class == AuditClass.Admin;
         Repeats? repeats = isLogin ? (audited.Outcome == AuditOutcome.Ok ? _logins : _failedLogins)
+            : audited.MayBePartial ? null
             : audited.Outcome == AuditOutcome.Denied || (isAdmin && audited.Outcome == AuditOutcome.Failed) ? _refusals
             : null;
         lock (_gate)
         {
-            if (repeats is null) { Enqueue(body, 1, isUrgent: isAdmin); }
-            else if (!TryCount(repeats, body)
+            if (repeats is null) { return Enqueue(body, 1, isAdmin, isAdmin || audited.Class == AuditClass.Write); }
+            if (!TryCount(repeats, body)
                 && (isLogin || !TryCount(_withoutDetails, AuditLine.Body(audited, hasDetails: false))))
             {
                 Interlocked.Increment(ref _dropped);
             }
+
+            return default;
         }
     }
 
@@ -124,7 +131,7 @@ internal sealed class AuditLog : IAsyncDisposable
             {
                 foreach ((string body, long count) in repeats.Counts)
                 {
-                    if (count > 0) { Enqueue(body, count, repeats.IsUrgent); }
+                    if (count > 0) { Enqueue(body, count, repeats.IsUrgent, isChange: false); }
                 }
 
                 repeats.Counts.Clear();
@@ -132,7 +139,7 @@ internal sealed class AuditLog : IAsyncDisposable
             }
 
             long missing = Dropped - _reportedDropped;
-            if (missing > 0 && TryEnqueue("""{"event":"events-dropped"}""", missing, isUrgent: true))
+            if (missing > 0 && TryEnqueue("""{"event":"events-dropped"}""", missing, isUrgent: true) is not null)
             {
                 _reportedDropped += missing;
             }
@@ -148,18 +155,20 @@ internal sealed class AuditLog : IAsyncDisposable
         }
 
         if (repeats.Counts.Count >= MaxDistinct || repeats.Length >= MaxDistinctLength) { return false; }
-        repeats.Counts[body] = TryEnqueue(body, 1, repeats.IsUrgent) ? 0 : 1;
+        repeats.Counts[body] = TryEnqueue(body, 1, repeats.IsUrgent) is null ? 1 : 0;
         repeats.Length += body.Length;
         return true;
     }
 
-    private void Enqueue(string body, long count, bool isUrgent)
+    private AuditReceipt Enqueue(string body, long count, bool isUrgent, bool isChange)
     {
-        if (!TryEnqueue(body, count, isUrgent)) { Interlocked.Add(ref _dropped, count); }
+        if (TryEnqueue(body, count, isUrgent, isChange) is { } receipt) { return receipt; }
+        Interlocked.Add(ref _dropped, count);
+        return isChange ? AuditReceipt.Dropped : default;
     }
 
-    private bool TryEnqueue(string body, long count, bool isUrgent) =>
-        _writer!.TryAdd(AuditLine.Complete(body, _clock.GetUtcNow(), _member, count), count, isUrgent);
+    private AuditReceipt? TryEnqueue(string body, long count, bool isUrgent, bool isChange = false) =>
+        _writer!.TryAdd(AuditLine.Complete(body, _clock.GetUtcNow(), _member, count), count, isUrgent, isChange);
 
     // The different events of a window, each with the number of its repeats that have no line yet.
     private sealed class Repeats(bool isUrgent)

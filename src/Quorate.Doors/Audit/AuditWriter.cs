@@ -1,88 +1,129 @@
+using System.Buffers;
 using System.Text;
-using System.Threading.Channels;
 using Quorate.Node.Logging;
 
 namespace Quorate.Doors.Audit;
 
-/// <summary>Passes lines to the destination, and keeps them while it is slow or fails. Thread-safe.</summary>
+/// <summary>Writes whole lines to the destination, or throws.</summary>
+/// <param name="lines">The lines.</param>
+/// <param name="flush">True if they must be on the disk before it returns.</param>
+internal delegate void AppendLines(ReadOnlySpan<byte> lines, bool flush);
+
+/// <summary>Passes lines to the destination in batches, and keeps them while it is slow or fails. Thread-safe.</summary>
 internal sealed class AuditWriter
 {
-    /// <summary>The size of the lines that may wait. Only urgent lines get the second half.</summary>
+    /// <summary>The size of the lines that may wait.</summary>
     public const int MaxWaitingBytes = 16 * 1024 * 1024;
 
     /// <summary>The pause after a failure of the destination.</summary>
     public static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
-    private const int MaxBatchBytes = 64 * 1024;
+    private const int BatchBytes = 256 * 1024;
 
-    private readonly Channel<(byte[] Text, long Events)> _lines = Channel.CreateUnbounded<(byte[], long)>();
+    private readonly Queue<Batch> _batches = new(); // Also the monitor. The first batch may be in a write.
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
-    private readonly Action<byte[]> _append;
+    private readonly AppendLines _append;
     private readonly INodeLog _log;
     private readonly TimeProvider _clock;
     private readonly Task _writing;
-    private long _bytes;
-    private long _events;
-    private volatile bool _isClosed;
+    private Batch? _open;
+    private bool _isClosed;
+    private volatile bool _isFailing;
 
-    /// <param name="append">Writes whole lines to the destination.</param>
+    /// <param name="append">The destination.</param>
     /// <param name="log">Gets a line if the destination fails.</param>
     /// <param name="clock">Times the pauses.</param>
-    public AuditWriter(Action<byte[]> append, INodeLog log, TimeProvider clock)
+    public AuditWriter(AppendLines append, INodeLog log, TimeProvider clock)
     {
         (_append, _log, _clock) = (append, log, clock);
-        _writing = Task.Run(WriteAsync);
+
+        // A flush blocks its thread, and other requests need the pool.
+        _writing = Task.Factory.StartNew(
+            Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
-    /// <summary>Adds a line that stands for a number of events. Returns false if there is no room.</summary>
-    public bool TryAdd(string line, long events, bool isUrgent)
+    /// <summary>True if the last write has failed.</summary>
+    public bool IsFailing => _isFailing;
+
+    /// <summary>Adds a line. Returns null if there is no room.</summary>
+    /// <param name="line">The line.</param>
+    /// <param name="events">The number of events that it stands for.</param>
+    /// <param name="isUrgent">True if it may use the last quarter of the room.</param>
+    /// <param name="isChange">True if a reply waits for it. It may use the third quarter.</param>
+    public AuditReceipt? TryAdd(string line, long events, bool isUrgent, bool isChange)
     {
-        if (Interlocked.Read(ref _bytes) >= (isUrgent ? MaxWaitingBytes : MaxWaitingBytes / 2)) { return false; }
-        byte[] text = Encoding.UTF8.GetBytes(line);
-        Interlocked.Add(ref _bytes, text.Length);
-        Interlocked.Add(ref _events, events);
-        return _lines.Writer.TryWrite((text, events));
+        int length = Encoding.UTF8.GetByteCount(line);
+        int maxBatches = MaxWaitingBytes / BatchBytes / 4 * (isUrgent ? 4 : isChange ? 3 : 2);
+        lock (_batches)
+        {
+            bool fits = _open is not null && _open.Length + length <= _open.Bytes.Length;
+            if (_isClosed || _batches.Count + (fits ? 0 : 1) > maxBatches) { return null; }
+            if (!fits)
+            {
+                _batches.Enqueue(_open = new(ArrayPool<byte>.Shared.Rent(Math.Max(BatchBytes, length))));
+                Monitor.Pulse(_batches);
+            }
+
+            _open!.Length += Encoding.UTF8.GetBytes(line, _open.Bytes.AsSpan(_open.Length));
+            _open.Events += events;
+            if (!isChange) { return default(AuditReceipt); }
+            _open.HasChange = true;
+            _open.Stored ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+            return new(_open.Stored.Task, _clock);
+        }
     }
 
     /// <summary>Writes for at most two more seconds, and returns the number of events that are left.</summary>
     public async Task<long> CloseAsync()
     {
-        _isClosed = true;
-        _lines.Writer.TryComplete();
+        lock (_batches)
+        {
+            _isClosed = true;
+            Monitor.Pulse(_batches);
+        }
+
         await _writing.WaitAsync(2 * RetryPause, _clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return Interlocked.Read(ref _events);
+        lock (_batches) { return _batches.Sum(static batch => batch.Events); }
     }
 
-    private async Task WriteAsync()
+    private void Run()
     {
-        var batch = new List<byte>(2 * MaxBatchBytes);
-        while (await _lines.Reader.WaitToReadAsync().ConfigureAwait(false))
+        while (WaitForBatch() is { } batch)
         {
-            long events = 0;
-            while (batch.Count < MaxBatchBytes && _lines.Reader.TryRead(out (byte[] Text, long Events) line))
+            _isFailing = !TryAppend(batch);
+            lock (_batches)
             {
-                batch.AddRange(line.Text);
-                events += line.Events;
-            }
+                if (!_isFailing)
+                {
+                    _batches.Dequeue().Report(isStored: true);
+                    ArrayPool<byte>.Shared.Return(batch.Bytes);
+                    continue;
+                }
 
-            while (!TryAppend(batch))
-            {
+                foreach (Batch waiting in _batches) { waiting.Report(isStored: false); }
                 if (_isClosed) { return; }
-                await Task.Delay(RetryPause, _clock).ConfigureAwait(false);
             }
 
-            Interlocked.Add(ref _bytes, -batch.Count);
-            Interlocked.Add(ref _events, -events);
-            batch.Clear();
+            Task.Delay(RetryPause, _clock).Wait();
+        }
+    }
+
+    private Batch? WaitForBatch()
+    {
+        lock (_batches)
+        {
+            while (_batches.Count == 0 && !_isClosed) { Monitor.Wait(_batches); }
+            if (_batches.TryPeek(out Batch? first) && first == _open) { _open = null; }
+            return first;
         }
     }
 
     // A file that reaches its size limit causes an ArgumentOutOfRangeException, so no type is exempt.
-    private bool TryAppend(List<byte> batch)
+    private bool TryAppend(Batch batch)
     {
         try
         {
-            _append([.. batch]);
+            _append(batch.Bytes.AsSpan(0, batch.Length), batch.HasChange);
             return true;
         }
         catch (Exception e)
@@ -93,6 +134,25 @@ internal sealed class AuditWriter
             }
 
             return false;
+        }
+    }
+
+    private sealed class Batch(byte[] bytes)
+    {
+        public byte[] Bytes => bytes;
+
+        public int Length { get; set; }
+
+        public long Events { get; set; }
+
+        public bool HasChange { get; set; }
+
+        public TaskCompletionSource<bool>? Stored { get; set; }
+
+        public void Report(bool isStored)
+        {
+            Stored?.SetResult(isStored);
+            Stored = null;
         }
     }
 }

@@ -74,7 +74,7 @@ internal abstract class AwsCall(DoorScheduler scheduler, string id, MemoryClient
     /// <param name="operation">The operation's name and class.</param>
     /// <param name="error">What the client gets, or null.</param>
     /// <param name="isServed">True if the handler has returned.</param>
-    public void Audit(
+    public AuditReceipt Audit(
         KeyspaceHandle keyspace, string protocol, string from, (string Name, AuditClass Class) operation,
         AwsException? error, bool isServed)
     {
@@ -82,9 +82,9 @@ internal abstract class AwsCall(DoorScheduler scheduler, string id, MemoryClient
             : error is null or { Outcome: RequestOutcome.Unknown } ? AuditOutcome.Unknown
             : error.IsDenial ? AuditOutcome.Denied
             : AuditOutcome.Failed;
-        if (!keyspace.Audit.Wants(operation.Class, keyspace.Name, outcome)) { return; }
+        if (!keyspace.Audit.Wants(operation.Class, keyspace.Name, outcome)) { return default; }
         string name = AuditTerms.EventOf(operation.Name);
-        keyspace.Audit.Write(new(name, protocol, keyspace.Name, Caller.Name, from, outcome)
+        return keyspace.Audit.Write(new(name, protocol, keyspace.Name, Caller.Name, from, outcome)
         {
             Class = operation.Class,
             Reason = error?.Code,

@@ -30,12 +30,15 @@ internal sealed class HttpResponse(HttpTransport transport, Action sending)
     /// <summary>True if the connection ends after this response.</summary>
     public bool Closes { get; set; }
 
+    /// <summary>Awaited once before this response begins, unless it is an error. It may throw.</summary>
+    public Func<ValueTask>? BeforeSuccess { get; set; }
+
     /// <summary>Prepares for a request. Without a body its head was not valid, and the connection ends.</summary>
     public void Reset(HttpRequest request, HttpBody? body)
     {
         if (_head.Length != UsualHeadBytes) { _head = new byte[UsualHeadBytes]; }
         (_request, _requestBody, _length, _kept) = (request, body, StatusLineBytes, StatusLineBytes);
-        (Status, HasStarted) = (0, false);
+        (Status, HasStarted, BeforeSuccess) = (0, false, null);
         string? wish = request.Header("connection");
         Closes = request.IsOldVersion ? !HttpSyntax.Lists(wish, "keep-alive") : HttpSyntax.Lists(wish, "close");
     }
@@ -81,6 +84,7 @@ internal sealed class HttpResponse(HttpTransport transport, Action sending)
     {
         Invariant.Holds(Status != 0 && bytes.Length <= _left, $"a response has no status, or exceeds its length");
         if (_request.Method == "HEAD") { bytes = default; }
+        if (!HasStarted && Status < 400 && BeforeSuccess is { } before) { await before().ConfigureAwait(false); }
         while (!HasStarted || !bytes.IsEmpty)
         {
             if (HasStarted) { await transport.PaceAsync().ConfigureAwait(false); }

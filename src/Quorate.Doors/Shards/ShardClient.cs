@@ -27,6 +27,9 @@ internal sealed class ShardClient(INodeClient node, string door)
     /// <summary>Recognizes commands that change nothing, and so may be sent again. Default: there are none.</summary>
     public Func<ReadOnlyMemory<byte>, bool>? IsRepeatable { get; init; }
 
+    /// <summary>Returns a request that carries a command to another member, or null for the usual one.</summary>
+    public Func<ReadOnlyMemory<byte>, byte[]?>? Wrap { get; set; }
+
     /// <summary>Follows the commands that <c>ProposeAsync</c> gives to a local shard other than the first.</summary>
     public ICommandFollowUp? FollowUp { get; set; }
 
@@ -206,7 +209,7 @@ internal sealed class ShardClient(INodeClient node, string door)
                 if (result.Outcome != RequestOutcome.NoShard || _isForAnyMember || !IsAway(shard)) { return result; }
             }
 
-            byte[] bytes = [Propose, .. command.Span];
+            byte[] bytes = Wrap?.Invoke(command) ?? [Propose, .. command.Span];
             var request = new ShardRequest(door, shard, bytes, IsRepeatable?.Invoke(command) == true)
             {
                 AdmitsReply = buffers?.AdmitsReply,

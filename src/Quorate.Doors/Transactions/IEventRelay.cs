@@ -30,7 +30,9 @@ internal readonly record struct RelayedEvent(string Key, string Json);
 /// <param name="Position">Unless there is a problem, the target has all events up to this number.</param>
 /// <param name="Problem">Why the batch is not known to have arrived, in whole sentences; or null.</param>
 /// <param name="IsTransient">True if the target was unavailable, and false if it has refused the batch.</param>
-internal readonly record struct RelayResult(ulong Position, string? Problem = null, bool IsTransient = false);
+/// <param name="IsDenied">True if the user may not write to the target.</param>
+internal readonly record struct RelayResult(
+    ulong Position, string? Problem = null, bool IsTransient = false, bool IsDenied = false);
 
 /// <summary>Describes how a kind of keyspace receives events.</summary>
 /// <param name="Service">The service in the ARNs of its queues or topics.</param>

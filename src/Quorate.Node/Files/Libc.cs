@@ -14,6 +14,7 @@ internal static partial class Libc
     public const int NotPermitted = 1;
     public const int NoEntry = 2;
     public const int Interrupted = 4;
+    public const int BadFile = 9;
     public const int AccessDenied = 13;
     public const int Exists = 17;
     public const int OtherDevice = 18;

@@ -15,6 +15,9 @@ internal static class SecurityMetrics
         page.One(
             "quorate_audit_events_dropped_total", "counter", "Events that are missing from the audit log.",
             options.Audit.Dropped);
+        page.One(
+            "quorate_audit_log_failing", "gauge", "1 while the audit log cannot be written.",
+            options.Audit.IsFailing ? 1 : 0);
         CertificateValidity[] all = [.. options.Certificates.SelectMany(static side => side.Validities())];
         if (all.Length == 0) { return; }
         Write(page, Expiry, "When a certificate that is in use expires.", all, static one => one.NotAfter);

@@ -20,22 +20,27 @@ internal readonly struct AuditedCall(
             ? served.Access.NameOf(call)
             : "";
 
-    /// <summary>Awaits a unary call, and records it.</summary>
+    /// <summary>Awaits a unary call, and records it. A change succeeds only with its line on the disk.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<RpcResult> WatchAsync(IMessage? request, ValueTask<RpcResult> serving)
+    public async ValueTask<RpcResult> WatchAsync(
+        IMessage? request, ValueTask<RpcResult> serving, bool onlyReads = false)
     {
         RpcResult result = RpcErrors.Canceled; // After an exception, the outcome is unknown.
-        try { return result = await serving.ConfigureAwait(false); }
-        finally { End(request, result.Error); }
+        AuditReceipt line;
+        try { result = await serving.ConfigureAwait(false); }
+        finally { line = End(request, result.Error); }
+        if (onlyReads || result.Error is not null || await line.WaitAsync().ConfigureAwait(false)) { return result; }
+        result.Parts?.Dispose();
+        return new RpcError(GrpcStatus.ResourceExhausted, AuditReceipt.Failure); // Clients do not retry this status.
     }
 
     /// <summary>Records the call, unless another member takes it over.</summary>
-    public void End(IMessage? request, RpcError? error)
+    public AuditReceipt End(IMessage? request, RpcError? error)
     {
         AuditLog log = served.Member.Audit;
         if (!log.Wants(sort, served.Name, AuditedRpcs.OutcomeOf(error)) || error == RpcErrors.KeyspaceNotHere)
         {
-            return;
+            return default;
         }
 
         // This member may not have known the token before. A name that an open keyspace has ignored stays out.
@@ -52,6 +57,6 @@ internal readonly struct AuditedCall(
             };
         }
 
-        log.Write(request is AuthenticateRequest ? audited : audited with { Class = sort });
+        return log.Write(request is AuthenticateRequest ? audited : audited with { Class = sort });
     }
 }

@@ -60,7 +60,7 @@ internal sealed partial class RpcService
     public ValueTask<RpcResult> Serve(UnaryRpc rpc, IMessage request, RpcCall call) =>
         Served.Member.Audit.IsOn
             ? new AuditedCall(Served, rpc.Path, AuditedRpcs.ClassOf(rpc, request), call)
-                .WatchAsync(request, Dispatch(rpc, request, call))
+                .WatchAsync(request, Dispatch(rpc, request, call), rpc.OnlyReads)
             : Dispatch(rpc, request, call);
 
     private ValueTask<RpcResult> Dispatch(UnaryRpc rpc, IMessage request, RpcCall call) =>

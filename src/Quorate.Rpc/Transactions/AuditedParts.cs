@@ -8,20 +8,28 @@ namespace Quorate.Rpc.Transactions;
 /// <summary>Records the requests of the transaction API in the audit log, with a line for each part.</summary>
 internal static class AuditedParts
 {
+    /// <summary>Replaces a success whose lines are not stored.</summary>
+    public static readonly TransactionError NotStored = new(503, "outcome-unknown", AuditReceipt.Failure);
+
     /// <summary>Records a transaction. A null status means that it has ended without an answer.</summary>
-    public static void Record(PartPlanning planning, RequestedTransaction request, TransactionCall call, int? status)
+    /// <returns>False if the client must get <see cref="NotStored"/>.</returns>
+    public static async ValueTask<bool> RecordAsync(
+        PartPlanning planning, RequestedTransaction request, TransactionCall call, int? status)
     {
+        AuditReceipt lines = default;
         foreach (RequestedPart part in request.Parts)
         {
-            if (Describe(planning, "transaction", AuditClass.Write, part, call, status) is { } audited)
-            {
-                planning.Log.Write(audited with { Details = [.. DetailsOf(planning, part)] });
-            }
+            if (Describe(planning, "transaction", AuditClass.Write, part, call, status) is not { } audited) { continue; }
+            string user = await planning.UserOfAsync(part).ConfigureAwait(false);
+            lines = lines.And(planning.Log.Write(audited with { User = user, Details = [.. DetailsOf(planning, part)] }));
         }
+
+        return status is not < 400 || await lines.WaitAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Records a request for messages.</summary>
-    public static void Record(PartPlanning planning, MessageQuestion question, TransactionCall call, int? status)
+    /// <summary>Does the same for a request for messages.</summary>
+    public static async ValueTask<bool> RecordAsync(
+        PartPlanning planning, MessageQuestion question, TransactionCall call, int? status)
     {
         (string name, AuditClass sort) = question.Action switch
         {
@@ -30,9 +38,13 @@ internal static class AuditedParts
             MessageAction.Leave => ("messages-leave", AuditClass.Session),
             _ => (AuditTerms.EventOf($"messages.{question.Action}"), AuditClass.Admin),
         };
-        if (Describe(planning, name, sort, question.Login.Part, call, status) is not { } audited) { return; }
-        planning.Log.Write(
-            audited with { Details = [.. AuditTerms.Pick(question.Body, "topic", "group", "vhost", "queue")] });
+        if (Describe(planning, name, sort, question.Login.Part, call, status) is not { } audited) { return true; }
+        AuditReceipt line = planning.Log.Write(audited with
+        {
+            User = await planning.UserOfAsync(question.Login.Part).ConfigureAwait(false),
+            Details = [.. AuditTerms.Pick(question.Body, "topic", "group", "vhost", "queue")],
+        });
+        return status is not < 400 || await line.WaitAsync().ConfigureAwait(false);
     }
 
     private static AuditEvent? Describe(
@@ -40,7 +52,7 @@ internal static class AuditedParts
     {
         AuditOutcome outcome = AuditTerms.OutcomeOf(status);
         return planning.Log.Wants(sort, part.Keyspace, outcome)
-            ? new(name, TransactionDoor.DoorName, part.Keyspace, planning.UserOf(part), call.From, outcome)
+            ? new(name, TransactionDoor.DoorName, part.Keyspace, User: "", call.From, outcome)
             {
                 Class = sort,
             }

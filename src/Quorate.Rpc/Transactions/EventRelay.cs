@@ -76,7 +76,8 @@ internal sealed class EventRelay(INodeClient node, DoorKinds kinds, TransactionD
             TransactionStatus.Done => new(cursor?.Last ?? 0),
             TransactionStatus.Passed => new(RelayCursor.PositionIn(outcome.Results[0])),
             TransactionStatus.Invalid or TransactionStatus.Denied or TransactionStatus.NoSpace => new(
-                0, TransactionError.Of(outcome.Status, part, ReasonOf(outcome)).Message),
+                0, TransactionError.Of(outcome.Status, part, ReasonOf(outcome)).Message,
+                IsDenied: outcome.Status == TransactionStatus.Denied),
             TransactionStatus.ConditionFailed => new(0, "The queue or topic does not exist, or it is full."),
             _ => new(0, Unavailable(part).Message, IsTransient: true),
         };
@@ -93,12 +94,12 @@ internal sealed class EventRelay(INodeClient node, DoorKinds kinds, TransactionD
         bool isLocked = node.Keyspaces.IsLocked;
         if (error.Status != 401 && !(error.Status == 404 && isLocked))
         {
-            return new(0, error.Message, error.IsTransient);
+            return new(0, error.Message, error.IsTransient, IsDenied: error.Status == 403);
         }
 
         string subject =
             $"The keyspace {PartRequest.Quote(target.Keyspace)}{(isLocked ? " does not exist, or it" : "")}";
-        return new(0, target.User.Length > 0
+        return new(0, IsDenied: true, Problem: target.User.Length > 0
             ? $"{subject} grants nothing to the user {PartRequest.Quote(target.User)}."
             : $"{subject} requires authentication. Set the rules as a user of the cluster who may write to it.");
     }

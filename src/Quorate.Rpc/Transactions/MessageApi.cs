@@ -48,15 +48,19 @@ internal sealed class MessageApi(
 
         if (door.Api!.Objection(new(Id: null, [question.Login.Part]), call) is { } objection)
         {
-            AuditedParts.Record(Planning, question, call, objection.Status);
+            await AuditedParts.RecordAsync(Planning, question, call, objection.Status).ConfigureAwait(false);
             return TransactionAnswer.Of(objection);
         }
 
         if (node.Level < FeatureLevel.FifthRelease) { return TransactionAnswer.Of(NotUpgraded()); }
         KeyspaceThrottle? throttle = KeyspaceThrottles.Of(node, scheduler).Find(question.Keyspace);
         TransactionAnswer answer = await GuardAsync(AdmitAsync, call.Stop).ConfigureAwait(false);
-        bool isAbandoned = answer.Status == 429 && call.Stop.IsCancellationRequested;
-        AuditedParts.Record(Planning, question, call, isAbandoned ? null : answer.Status);
+        int? status = answer.Status == 429 && call.Stop.IsCancellationRequested ? null : answer.Status;
+        if (!await AuditedParts.RecordAsync(Planning, question, call, status).ConfigureAwait(false))
+        {
+            answer = TransactionAnswer.Of(AuditedParts.NotStored);
+        }
+
         throttle?.Count(received: body.Length, sent: answer.Body.Length);
         return answer;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using Quorate.Core;
 using Quorate.Doors.Audit;
 using Quorate.Doors.Common;
@@ -30,12 +31,20 @@ internal sealed class PartPlanning(INodeClient node, Func<string, RpcService?> s
     public AuditLog Log => serviceOf(KeyspaceRules.DefaultName)?.Served.Member.Audit ?? AuditLog.None;
 
     /// <summary>Returns the user of a part for the audit log. Only a member with a replica can read a token.</summary>
-    public string UserOf(RequestedPart part)
+    public async ValueTask<string> UserOfAsync(RequestedPart part)
     {
         (string? token, string? certified) = part.Credentials;
-        return serviceOf(part.Keyspace) is { } service && node.Shows(service.Shard)
-            ? service.Served.Access.NameOf(new(RequireLeader: false, default, certified, token))
-            : (token is null ? certified : ProtocolLogin.NameOf(token)) ?? "";
+        if (serviceOf(part.Keyspace) is { } service && node.Shows(service.Shard)) { return UserOf(part); }
+        if ((token is null ? certified ?? "" : ProtocolLogin.NameOf(token)) is { } name) { return name; }
+        if (node.Level < FeatureLevel.FifthRelease || Find(part.Keyspace) is not { } keyspace) { return ""; }
+        var router = ShardClient.ForAnyMember(node, TransactionDoor.DoorName);
+        var question = new PlanQuestion(
+            PlanQuestion.OnlyUser, new(part.Keyspace, [], [], part.Credentials), Seed: 0, "", IsLinearizable: false);
+        return router.IsAway(keyspace.Shard)
+            && await router.ForwardAsync(keyspace.Shard, question.Encode(), admitsReply: null, CancellationToken.None)
+                .ConfigureAwait(false) is { Outcome: RequestOutcome.Done } answer
+            ? Encoding.UTF8.GetString(answer.Reply.Span)
+            : UserOf(part);
     }
 
     /// <summary>The topics or queues of a kind; null if it has neither.</summary>
@@ -106,7 +115,9 @@ internal sealed class PartPlanning(INodeClient node, Func<string, RpcService?> s
         && keyspace.Shard == shard && node.Shows(shard)
             ? new(
                 RequestOutcome.Done,
-                (await PlanHereAsync(keyspace, question, accept: null, stop).ConfigureAwait(false)).Encode())
+                question.Position == PlanQuestion.OnlyUser
+                    ? Encoding.UTF8.GetBytes(UserOf(question.Part))
+                    : (await PlanHereAsync(keyspace, question, accept: null, stop).ConfigureAwait(false)).Encode())
             : new(RequestOutcome.NoShard, default);
 
     private static PlanAnswer Unavailable(string keyspace) => new([], TransactionError.Unavailable(
@@ -122,6 +133,9 @@ internal sealed class PartPlanning(INodeClient node, Func<string, RpcService?> s
     /// <summary>Returns a keyspace that this member knows, or null.</summary>
     public Keyspace? Find(string name) =>
         name == KeyspaceRules.DefaultName ? Catalog.DefaultKeyspace : node.Keyspaces.Find(name);
+
+    private string UserOf(RequestedPart part) => serviceOf(part.Keyspace)?.Served.Access
+        .NameOf(new(RequireLeader: false, default, part.Credentials.CertificateUser, part.Credentials.Token)) ?? "";
 
     // A locked cluster does not reveal which keyspaces exist.
     private TransactionError NotAccepted(PlanQuestion question)

@@ -19,6 +19,9 @@ internal sealed record PlanQuestion(int Position, RequestedPart Part, ulong Seed
     /// <summary>The first byte of the question.</summary>
     public const byte Mark = 16;
 
+    /// <summary>A position that asks only for the name of the part's user, from feature level 26.</summary>
+    public const int OnlyUser = int.MaxValue;
+
     /// <inheritdoc cref="PartRequest.Trace"/>
     public TraceHeaders? Trace { get; init; }
 

@@ -83,8 +83,14 @@ internal sealed class TransactionApi(
         }
 
         TransactionAnswer? answer = null;
+        bool isStored;
         try { answer = await RunAsync(request, call).ConfigureAwait(false); }
-        finally { AuditedParts.Record(planning, request, call, answer?.Status); }
+        finally
+        {
+            isStored = await AuditedParts.RecordAsync(planning, request, call, answer?.Status).ConfigureAwait(false);
+        }
+
+        if (!isStored) { answer = TransactionAnswer.Of(AuditedParts.NotStored); }
         foreach (KeyspaceThrottle throttle in throttles)
         {
             throttle.Count(received: body.Length / throttles.Length, sent: answer.Length / throttles.Length);

@@ -66,6 +66,73 @@ public sealed class KindAuditTests
     }
 
     [Fact]
+    [ExpectsErrors("audit-log-failed")]
+    public async Task No_change_is_confirmed_without_its_line()
+    {
+        await using var cluster = new KindCluster(Kinds, "a") { IsSteady = true };
+        string named = string.Join(',', Kinds.Select(static kind => kind.Name));
+        cluster.Settings = [(SettingKeys.AuditLog, cluster.PathOf(Log)), (SettingKeys.AuditData, named)];
+        await cluster.CreateAsync();
+        await ForAllAsync(static (kind, client) => new Ledger(kind).BeginAsync(client));
+        await Eventually.HoldsAsync(() =>
+        {
+            File.Delete(cluster.PathOf(Log));
+            Directory.CreateDirectory(cluster.PathOf(Log));
+        });
+        await ForAllAsync(async (kind, client) =>
+        {
+            Assert.NotEqual([Answer.Done], await Ledger.SendAsync(kind, client, Value));
+            if (kind.TransactionWrite is not null) { Assert.Equal(503, await CommitAsync(cluster, "a", kind)); }
+        });
+        using KindConnection http = cluster.Connect(RightsCluster.Sample("amqp"), "a");
+        Assert.Equal(503, (await http.CallAsync("PUT /api/vhosts/shop")).Status);
+        Assert.Contains("cannot write its audit log", (await cluster.TryRunAsync("role add app")).Output);
+        await cluster.RunAsync("kv put unaudited value");
+
+        Directory.Delete(cluster.PathOf(Log));
+        await ForAllAsync(static async (kind, client) =>
+            Assert.Equal([Answer.Done], await Ledger.SendAsync(kind, client, Value)));
+        Expect(Read(cluster), "role-add ok name=app");
+
+        Task ForAllAsync(Func<KindSample, KindConnection, Task> run) => Task.WhenAll(Kinds.Select(async kind =>
+        {
+            using KindConnection client = cluster.Connect(kind, "a");
+            await run(kind, client);
+        }));
+    }
+
+    [Fact]
+    public async Task Tokens_and_scripts_keep_their_user_and_address_on_the_way_to_another_member()
+    {
+        KindSample redis = RightsCluster.Sample("redis");
+        await using var cluster = new KindCluster([redis], "a", "b") { IsSteady = true, Shards = 2 };
+        cluster.Settings = [(SettingKeys.AuditLog, cluster.PathOf(Log)), (SettingKeys.AuditData, "redis")];
+        await cluster.CreateAsync(replicas: 1);
+        await Eventually.TrueAsync(() => HoldsOneShard("a") && HoldsOneShard("b"));
+        await cluster.RunAsync(
+            "user add root:of-cluster", "user grant-role root root", "user add app:secret", "role add app",
+            "user grant-role app app", "role grant-keyspace app readwrite redis --prefix own", "auth lock");
+        using RpcClient admin = cluster.Admin("a", redis);
+        AuthenticateResponse login = await admin.CallAsync(
+            Rpcs.Authenticate, new() { Name = "root", Password = "of-cluster" }, Eventually.Deadline);
+        using KindConnection app = cluster.Connect(redis, "a");
+        Assert.True(await redis.LoginAsync(app, new("app", "secret")));
+        foreach (string name in (string[])["a", "b"]) // As hash tags, they are in different halves of the slots.
+        {
+            Assert.Equal(200, await CommitAsync(cluster, name, redis, login.Token));
+            await app.SendAsync(RedisSample.Command("EVAL", $"redis.pcall('get','{name}')", "1", $"own{{{name}}}"));
+            await app.ReadLineAsync();
+        }
+
+        ILookup<string, string> users =
+            (await StopAsync(cluster, "a", "b")).ToLookup(static line => line.Event, static line => line.User);
+        Assert.Equal(["root", "root", "app", "app"], users["transaction"].Concat(users["script-call"]));
+
+        bool HoldsOneShard(string member) =>
+            cluster.NodeOf(member).Keyspaces.Find("redis")?.PlacedShards.Count(cluster.NodeOf(member).Shows) == 1;
+    }
+
+    [Fact]
     public async Task The_end_of_a_deleted_users_watch_names_that_user()
     {
         KindSample etcd = RightsCluster.Sample("etcd");
@@ -101,6 +168,14 @@ public sealed class KindAuditTests
             Assert.False(kind.TransactionWrite is { } write && await rights.CommitsAsync(user, kind.Name, write));
         }
 
+        UserLogin owner = await rights.AddUserAsync("readwrite s3");
+        using KindConnection s3 = await rights.LoginAsync(RightsCluster.Sample("s3"), owner);
+        byte[] rule =
+        [
+            .. "<NotificationConfiguration><QueueConfiguration><Event>s3:ObjectCreated:*</Event>"u8,
+            .. "<Queue>arn:aws:sqs:us-east-1:000000000000:list</Queue></QueueConfiguration></NotificationConfiguration>"u8,
+        ];
+        Assert.Equal(400, (await s3.InsistAsync("PUT /list?notification", rule)).Status);
         using var http = new HttpClient();
         foreach (string url in (string[])[$"{rights.ConsoleUrl}/api/state", $"{rights.Cluster.ClientUrl("a")}/metrics"])
         {
@@ -110,6 +185,8 @@ public sealed class KindAuditTests
 
         Line[] lines = await StopAsync(rights.Cluster, "a");
         Expect(lines, "dashboard-request denied path=/api/state", "metrics denied ");
+        Expect(
+            [.. lines.Where(line => line.User == owner.Name)], "put-bucket-notification-configuration denied bucket=list");
         Assert.All(Kinds, kind =>
         {
             Line[] denied = [.. lines.Where(line => line.Keyspace == kind.Name && line.Outcome == "denied")];
@@ -125,7 +202,6 @@ public sealed class KindAuditTests
         string named = string.Join(',', Kinds.Select(static kind => kind.Name));
         cluster.Settings = [(SettingKeys.AuditLog, cluster.PathOf(Log)), (SettingKeys.AuditData, named)];
         await cluster.CreateAsync(replicas: 1);
-        using var http = new HttpClient();
         foreach (KindSample kind in Kinds)
         {
             string other = await cluster.OnlyHolderAsync(kind) == "a" ? "b" : "a";
@@ -133,11 +209,7 @@ public sealed class KindAuditTests
             await new Ledger(kind).BeginAsync(client);
             Assert.Equal([Answer.Done], await Ledger.SendAsync(kind, client, Value));
             Assert.NotNull(await kind.ReadAsync(client));
-            if (kind.TransactionWrite is not { } write) { continue; }
-            using var body = new StringContent($$"""{"parts":[{"keyspace":"{{kind.Name}}","then":[{{write}}]}]}""");
-            using HttpResponseMessage response = await http.PostAsync(
-                new Uri($"{cluster.ClientUrl(other)}/v1/transactions"), body, TestContext.Current.CancellationToken);
-            response.EnsureSuccessStatusCode();
+            if (kind.TransactionWrite is not null) { Assert.Equal(200, await CommitAsync(cluster, other, kind)); }
         }
 
         await cluster.RunAsync("kv put k v");
@@ -182,6 +254,17 @@ public sealed class KindAuditTests
                 [.. commands.Append("PING").SelectMany(static one => RedisSample.Command(one.Split(' ')))]);
             while (await client.ReadLineAsync() != "+PONG") { }
         }
+    }
+
+    private static async Task<int> CommitAsync(KindCluster cluster, string member, KindSample kind, string? token = null)
+    {
+        using var http = new HttpClient();
+        http.DefaultRequestHeaders.Authorization = token is null ? null : new("Bearer", token);
+        using var body =
+            new StringContent($$"""{"parts":[{"keyspace":"{{kind.Name}}","then":[{{kind.TransactionWrite}}]}]}""");
+        using HttpResponseMessage response =
+            await http.PostAsync(new Uri($"{cluster.ClientUrl(member)}/v1/transactions"), body);
+        return (int)response.StatusCode;
     }
 
     // Returns the number of verbs that were denied.

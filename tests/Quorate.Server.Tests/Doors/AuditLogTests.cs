@@ -118,7 +118,7 @@ public sealed class AuditLogTests
         const int Reads = AuditWriter.MaxWaitingBytes / (AuditLine.MaxDetails * 256);
         bool isFull = true;
         await using var audit = new AuditLog(
-            bytes => Take(Volatile.Read(ref isFull) ? throw new IOException("No space left on device") : bytes),
+            (bytes, flush) => Take(Volatile.Read(ref isFull) ? throw new IOException("No space left") : bytes, flush),
             member: 1, _log, _time)
         {
             DataKeyspaces = ["*"],
@@ -145,6 +145,35 @@ public sealed class AuditLogTests
     }
 
     [Fact]
+    public async Task Only_changes_wait_for_a_flush_and_they_share_it()
+    {
+        using var disk = new SemaphoreSlim(0);
+        var flushes = new ConcurrentQueue<bool>();
+        await using var audit = new AuditLog(Append, member: 1, _log, _time) { DataKeyspaces = ["*"] };
+        Assert.False(audit.Write(Change with { Class = AuditClass.Read }).IsDue);
+        await Eventually.TrueAsync(() => !flushes.IsEmpty);
+        Task<bool> late = audit.Write(Change).WaitAsync().AsTask();
+        _time.Advance(AuditReceipt.Timeout);
+        Assert.False(await late);
+
+        AuditReceipt write = audit.Write(Change with { Class = AuditClass.Write });
+        Task<bool> stored = write.WaitAsync().AsTask();
+        disk.Release();
+        await Eventually.TrueAsync(() => flushes.Count == 2);
+        Assert.False(stored.IsCompleted);
+        disk.Release();
+        Assert.True(await stored);
+        Assert.Equal([false, true], flushes);
+        Assert.False(await AuditReceipt.Dropped.And(write).WaitAsync());
+
+        void Append(ReadOnlySpan<byte> lines, bool flush)
+        {
+            flushes.Enqueue(flush);
+            disk.Wait();
+        }
+    }
+
+    [Fact]
     public void A_file_is_private_and_survives_rotation_and_a_torn_line()
     {
         DirectoryInfo directory = Directory.CreateTempSubdirectory("quorate-audit-");
@@ -152,11 +181,11 @@ public sealed class AuditLogTests
         {
             string path = Path.Combine(directory.FullName, "audit");
             Assert.Throws<IOException>(() => AuditDestination.Open(Path.Combine(path, "missing")));
-            Action<byte[]> append = AuditDestination.Open(path)!;
-            append("one\n"u8.ToArray());
+            AppendLines append = AuditDestination.Open(path)!;
+            append("one\n"u8, flush: true);
             File.Move(path, path + ".1");
-            append("to"u8.ToArray());
-            append("three\n"u8.ToArray());
+            append("to"u8, flush: false);
+            append("three\n"u8, flush: true);
             Assert.Equal(("one\n", "to\nthree\n"), (File.ReadAllText(path + ".1"), File.ReadAllText(path)));
             Assert.True(
                 OperatingSystem.IsWindows()
@@ -210,7 +239,7 @@ public sealed class AuditLogTests
 
     private AuditLog Open() => new(Take, member: 1, _log, _time);
 
-    private void Take(byte[] bytes)
+    private void Take(ReadOnlySpan<byte> bytes, bool flush)
     {
         foreach (string line in Encoding.UTF8.GetString(bytes).Split('\n')[..^1])
         {

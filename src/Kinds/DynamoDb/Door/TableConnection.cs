@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
+using Quorate.Doors.Audit;
 using Quorate.Doors.Aws;
 using Quorate.Doors.Dashboard;
 using Quorate.Doors.Http1;
@@ -86,6 +87,7 @@ internal sealed class TableConnection : AwsSession, IInlineCaller
         AwsException? error = null;
         HttpBody? body = null;
         bool isServed = false;
+        AuditReceipt line = default;
         try
         {
             try
@@ -111,9 +113,15 @@ internal sealed class TableConnection : AwsSession, IInlineCaller
             {
                 if (meter.Operation is { } asked)
                 {
-                    call.Audit(
+                    line = call.Audit(
                         _keyspace, DynamoDbKind.Machine.Name, Address, (asked.Name, asked.Audit), error, isServed);
                 }
+            }
+
+            if (isServed && !await line.WaitAsync().ConfigureAwait(false))
+            {
+                error = DynamoDbException.Of(RequestOutcome.Unknown, AuditReceipt.Failure);
+                _response.Fail(error, DynamoDbException.Service);
             }
 
             await SendAsync(call, body, error?.Status ?? 200).ConfigureAwait(false);

@@ -23,6 +23,9 @@ internal sealed class CallAudit(KafkaCall call)
     /// <summary>The error with which a part of the request was denied, or None.</summary>
     public StreamError Denial { get; set; }
 
+    /// <summary>Stands for the request's lines.</summary>
+    public AuditReceipt Lines { get; private set; }
+
     /// <summary>Classifies an error.</summary>
     public static AuditOutcome OutcomeOf(StreamError error) => error switch
     {
@@ -66,7 +69,7 @@ internal sealed class CallAudit(KafkaCall call)
     {
         if (_change is not var (name, sort, details)) { return; }
         (_change, _hasLines) = (null, call.Api.Audit == AuditClass.Admin);
-        call.Session.Audit(AuditTerms.EventOf(name), sort, error, user: null, details);
+        Lines = Lines.And(call.Session.Audit(AuditTerms.EventOf(name), sort, error, user: null, details));
     }
 
     /// <summary>Records what has no line yet.</summary>
@@ -79,6 +82,7 @@ internal sealed class CallAudit(KafkaCall call)
         if (_hasLines || !call.Session.AuditLog.Wants(call.Api.Audit, keyspace.Name, OutcomeOf(error))) { return; }
         List<LogField> names = _names ?? [];
         if (call.Subject is (var kind, { } first)) { names.Insert(0, FieldOf(kind, first)); }
-        call.Session.Audit(AuditTerms.EventOf(call.Api.Name), call.Api.Audit, error, user: null, [.. names.Distinct()]);
+        Lines = Lines.And(call.Session.Audit(
+            AuditTerms.EventOf(call.Api.Name), call.Api.Audit, error, user: null, [.. names.Distinct()]));
     }
 }

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Doors.Audit;
 using Quorate.Doors.Metrics;
 using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Wire;
@@ -80,6 +81,11 @@ internal static class KafkaCalls
         {
             took = call.Session.Keyspace.Meter(call.Api).End(outcome, begun);
             call.Audit?.Finish(failure);
+        }
+
+        if (call.Audit is { } audit && !await audit.Lines.WaitAsync().ConfigureAwait(false))
+        {
+            throw new IOException(AuditReceipt.Failure); // The connection ends.
         }
 
         if (!call.Api.MayOverlap) { call.Times = call.Session.TakeTimes(); }

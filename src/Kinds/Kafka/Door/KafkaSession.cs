@@ -74,14 +74,15 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     /// <param name="error">What the client is told.</param>
     /// <param name="user">The name that it logs in with; null: its user.</param>
     /// <param name="details">What the request named.</param>
-    public void Audit(
+    public AuditReceipt Audit(
         string name, AuditClass sort, StreamError error, string? user = null, params ImmutableArray<LogField> details)
     {
         AuditOutcome outcome = CallAudit.OutcomeOf(error);
         user ??= ClusterUser.Shown(Caller.User);
-        keyspace.Audit.Write(new(name, KafkaKind.Machine.Name, keyspace.Name, user, Host, outcome)
+        return keyspace.Audit.Write(new(name, KafkaKind.Machine.Name, keyspace.Name, user, Host, outcome)
         {
             Class = sort,
+            MayBePartial = sort == AuditClass.Write && details.Length > 1 && AuditLog.RecordsData(keyspace.Name),
             Reason = error == StreamError.None ? null : error.ToString(),
             Details = details,
         });

@@ -59,7 +59,7 @@ internal sealed class AccessLog(MemberClock clock)
     /// <summary>Notes a refusal. One within a script also goes to the audit log, as no reply need show it.</summary>
     public void Add(string user, AccessDenial denial, RedisSession session)
     {
-        AuditedCommands.RecordInScript(session.Keyspace, user, session.Address, denial);
+        session.Output.HoldFor(AuditedCommands.RecordInScript(session.Keyspace, user, session.Address, denial));
         lock (_gate) { Add(new Line(user, denial, clock.Milliseconds, Count: 1, session.Describe())); }
     }
 

@@ -80,12 +80,12 @@ internal static class AuditedCommands
     }
 
     /// <summary>Records what the machine has noted about a command, if a script has called that command.</summary>
-    public static void RecordInScript(RedisKeyspace keyspace, string user, string from, AccessDenial note)
+    public static AuditReceipt RecordInScript(RedisKeyspace keyspace, string user, string from, AccessDenial note)
     {
-        if (note.Context != CommandContext.Script || !keyspace.Audit.IsOn) { return; }
+        if (note.Context != CommandContext.Script || !keyspace.Audit.IsOn) { return default; }
         var audited = new AuditEvent(
             "script-call", RedisServer.DoorName, keyspace.Name, Readable(user), from, AuditOutcome.Denied);
-        keyspace.Audit.Write(note.Reason == AccessReason.None
+        return keyspace.Audit.Write(note.Reason == AccessReason.None
             ? audited with
             {
                 Name = note.Object,
@@ -117,7 +117,7 @@ internal static class AuditedCommands
             _ when IsDenial(reply) => AuditOutcome.Denied,
             _ => AuditOutcome.Failed,
         };
-        session.Keyspace.Audit.Write(command with
+        AuditReceipt line = session.Keyspace.Audit.Write(command with
         {
             Outcome = outcome,
             Reason = error is null || error.All(char.IsAsciiLetterUpper) ? error : "ERR", // A script chooses its error.
@@ -125,6 +125,7 @@ internal static class AuditedCommands
                 ? command.Details
                 : [.. command.Details.Where(static field => field.Key is not ("rules" or "settings"))],
         });
+        session.Output.HoldFor(line);
     }
 
     // An administrative command is always recorded unless it is listed here.

@@ -178,6 +178,12 @@ internal sealed class KeyTracking(RedisKeyspace keyspace)
     public void NoteRead(ReadOnlySpan<byte> key, ulong origin) =>
         _changes.Enqueue((Encoding.Latin1.GetString(key), origin, true));
 
+    /// <summary>Returns the tracking client with an origin, or null.</summary>
+    public RedisSession? Find(ulong origin)
+    {
+        lock (_gate) { return _byNumber.GetValueOrDefault(origin); }
+    }
+
     /// <summary>All keys may have changed.</summary>
     public void NoteAll() => _changes.Enqueue((null, 0, false));
 

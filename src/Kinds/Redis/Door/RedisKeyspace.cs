@@ -59,6 +59,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         Tracking = new KeyTracking(this);
         Flushes = new ShardFlushes(this);
         ShardClient.FollowUp = Messages = new MessageOrder(this, listeners);
+        ShardClient.Wrap = command => ScriptQuery.Wrap(this, command);
         (ChangeSenders, RemoteChanges) = (new(this), new(this));
         Evictor = new CacheEvictor(this);
         Access = new AccessGate(this);
@@ -479,6 +480,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle
             }
         }
     }
+
+    /// <summary>The addresses of the clients of other members whose <see cref="ScriptQuery"/> runs here.</summary>
+    public ConcurrentDictionary<(ShardId Shard, ulong Origin), string> RemoteSenders { get; } = new();
 
     /// <summary>Takes the change of a key, with its shard and its <see cref="CommandBatch.Origin"/>.</summary>
     public void Changed(

@@ -128,7 +128,7 @@ internal sealed class RedisServer(RedisServerOptions options)
 
     private static bool MayHavePopped(ReadOnlyMemory<byte> question) => (QueryCode)question.Span[0] switch
     {
-        QueryCode.Wait or QueryCode.WaitAsClient => true,
+        QueryCode.Wait or QueryCode.WaitAsClient or QueryCode.RunScripts => true,
         QueryCode.Run => !CommandQuery.OnlyReads(question[1..]),
         _ => false,
     };

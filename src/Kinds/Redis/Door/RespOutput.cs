@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Quorate.Core;
+using Quorate.Doors.Audit;
 using Quorate.Doors.Common;
 using Quorate.Doors.Limits;
 using Quorate.Doors.Sockets;
@@ -25,6 +26,8 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     private readonly Queue<(ReadOnlyMemory<byte> Bytes, PushMessage? Message)> _chunks = new();
     private readonly ByteWriter _last = new(capacity: 32); // Follows the chunks.
     private Task _flushing = Task.CompletedTask;
+    private AuditReceipt _lines;
+    private bool _awaitsAudit;
     private bool _isFlushing;
     private bool _isEnded;
     private bool _isHeld;
@@ -64,7 +67,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
             : TimeSpan.Zero;
 
     /// <summary>True if the session must call <see cref="FlushAsync"/> before it runs more commands.</summary>
-    public bool MustFlush => Volatile.Read(ref _replyBytes) > SmallBytes || client.Replies.Bytes > 0;
+    public bool MustFlush => Volatile.Read(ref _replyBytes) > SmallBytes || client.Replies.Bytes > 0 || _awaitsAudit;
 
     /// <summary>True if the client is gone, so that no reply can reach it.</summary>
     public bool IsEnded => Volatile.Read(ref _isEnded);
@@ -154,6 +157,13 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         }
     }
 
+    /// <summary>Sends nothing more until a line is stored, and resets the connection if that fails.</summary>
+    public void HoldFor(AuditReceipt line)
+    {
+        if (!line.IsDue) { return; }
+        lock (_gate) { (_lines, _awaitsAudit) = (_lines.And(line), true); }
+    }
+
     /// <summary>Ends <see cref="Hold"/> and starts to send.</summary>
     public void Release()
     {
@@ -213,6 +223,14 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         return default;
     }
 
+    private async ValueTask<FlushResult> WaitForAuditAsync(AuditReceipt lines)
+    {
+        // The caller holds the lock, under which the connection must not be reset.
+        bool isStored = await lines.WaitAsync().AsTask().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        if (!isStored && !IsEnded) { Input?.Abort(); }
+        return new(isCanceled: false, isCompleted: !isStored);
+    }
+
     // The caller holds the lock, here and below.
     private void Flush()
     {
@@ -225,6 +243,14 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     private bool TrySend(out ValueTask<FlushResult> flush)
     {
         flush = default;
+        _awaitsAudit = _lines.IsDue && !_isEnded;
+        if (_awaitsAudit)
+        {
+            flush = WaitForAuditAsync(_lines);
+            _lines = default;
+            return false;
+        }
+
         while (!_isHeld && (_chunks.Count > 0 || _last.Length > 0))
         {
             // A large reply waits for the keyspace's limit piece by piece, so other clients get their turns between.

@@ -1,3 +1,4 @@
+using Quorate.Core;
 using Quorate.Doors.Audit;
 using Quorate.Redis.Machine;
 
@@ -27,17 +28,23 @@ internal sealed class SessionAudit(RedisSession session)
 
     /// <summary>Records what the scripts of an entry have done. Their client may use another member.</summary>
     public static void RecordScripts(
-        RedisKeyspace keyspace, ulong origin, string user, IReadOnlyList<AccessDenial> notes)
+        RedisKeyspace keyspace, ShardId shard, ulong origin, string user, IReadOnlyList<AccessDenial> notes)
     {
         if (!keyspace.Audit.IsOn || !notes.Any(static note => note.Context == CommandContext.Script)) { return; }
-        RedisSession? sender = origin == 0 ? null
-            : IsOwnOrigin(origin) ? keyspace.Sessions.GetValueOrDefault((long)(origin & ~OriginMark))
-            : keyspace.Sessions.FirstOrDefault(one => one.Value.Tracking.Number == origin).Value;
+        string? from = keyspace.RemoteSenders.GetValueOrDefault((shard, origin));
+        RedisSession? sender = from is null ? SenderOf(keyspace, origin) : null;
         foreach (AccessDenial note in notes)
         {
-            AuditedCommands.RecordInScript(keyspace, sender?.UserName ?? user, sender?.Address ?? "", note);
+            AuditReceipt line =
+                AuditedCommands.RecordInScript(keyspace, sender?.UserName ?? user, from ?? sender?.Address ?? "", note);
+            sender?.Output.HoldFor(line);
         }
     }
+
+    /// <summary>Returns this member's session with a <see cref="CommandBatch.Origin"/>, or null.</summary>
+    public static RedisSession? SenderOf(RedisKeyspace keyspace, ulong origin) => origin == 0 ? null
+        : IsOwnOrigin(origin) ? keyspace.Sessions.GetValueOrDefault((long)(origin & ~OriginMark))
+        : keyspace.Tracking.Find(origin);
 
     /// <summary>Notes the batch that is about to run.</summary>
     public void Begin()

@@ -128,7 +128,7 @@ public sealed class ShardListeners
         {
             if (_to is not { } keyspace) { return; }
             keyspace.Access.Log.Hold(user, denials);
-            SessionAudit.RecordScripts(keyspace, _origin, user, denials);
+            SessionAudit.RecordScripts(keyspace, shard, _origin, user, denials);
         }
     }
 }

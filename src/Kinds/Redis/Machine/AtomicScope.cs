@@ -15,6 +15,7 @@ internal sealed class AtomicScope
     private readonly bool _isTransaction;
     private readonly bool _isFull;
     private readonly int _database;
+    private readonly int _notes;
     private int _growingCommands;
 
     /// <summary>Begins a scope.</summary>
@@ -22,7 +23,7 @@ internal sealed class AtomicScope
     /// <param name="isFull">True if the keyspace is over its memory limit and cannot evict anything.</param>
     public AtomicScope(CommandRunner runner, bool isFull)
     {
-        (_runner, _isFull, _database) = (runner, isFull, runner.Data.Database);
+        (_runner, _isFull, _database, _notes) = (runner, isFull, runner.Data.Database, runner.Denials.Count);
         _isTransaction = runner.Context == CommandContext.Transaction;
         runner.Data.Memory.Clear();
         runner.Data.BeginUndo(isScope: true);
@@ -74,5 +75,6 @@ internal sealed class AtomicScope
         _runner.Scope = null;
         _runner.Data.EndUndo(isKept: false);
         _runner.Data.Database = _database;
+        _runner.ForgetUndone(_notes);
     }
 }

@@ -228,6 +228,15 @@ public sealed class CommandBatch
         return (Encoding.Latin1.GetString(reader.Bytes()), reader.VarUInt());
     }
 
+    /// <summary>Reads the <see cref="Origin"/> of a command of the log. It is 0 for one that is no batch.</summary>
+    public static ulong OriginOf(ReadOnlySpan<byte> command)
+    {
+        var reader = new ByteReader(command);
+        if (reader.U8() != Format || (reader.U8() & HasOrigin) == 0) { return 0; }
+        ReplyLimit.Read(reader.U8(), ref reader);
+        return reader.VarUInt();
+    }
+
     /// <summary>Moves a reader to the first command of a batch. Returns false if the bytes are not a batch.</summary>
     internal static bool TrySkipHeader(ref ByteReader reader, out int database)
     {

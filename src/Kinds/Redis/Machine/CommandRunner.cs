@@ -126,6 +126,15 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         Scope = null;
     }
 
+    /// <summary>Drops the undone commands from a place of <see cref="Denials"/> on. The refusals stay.</summary>
+    public void ForgetUndone(int from)
+    {
+        for (int i = Denials.Count - 1; i >= from; i--)
+        {
+            if (Denials[i].Reason == AccessReason.None) { Denials.RemoveAt(i); }
+        }
+    }
+
     /// <summary>True if the command begins a scope of its own.</summary>
     public bool HasOwnScope(Arguments words, CommandSpec spec) => IsAtomic && Scope is null
         && (words.Count >= spec.ScopeFromWords

@@ -36,6 +36,7 @@ internal static class S3Connection
             session.CheckHead();
             exchange.Source = body = new HttpBody(session.Transport, exchange.Request);
             BeginResponse(exchange, body);
+            if (session.Keyspace.Audit.IsOn) { response.BeforeSuccess = exchange.RecordChangeAsync; }
             Addressing.Resolve(exchange);
             if (HealthRoutes.Matches(exchange)) { await HealthRoutes.ServeAsync(exchange).ConfigureAwait(false); }
             else
@@ -72,7 +73,7 @@ internal static class S3Connection
         finally
         {
             session.Keyspace.Meters.Note(exchange, outcome, refusal?.Error, session.Begun);
-            AuditedRequests.Record(exchange, refusal?.Error, isServed: outcome == CallOutcome.Ok);
+            AuditedRequests.Record(exchange, refusal, isServed: outcome == CallOutcome.Ok);
         }
 
         return body is null ? session.Transport : body.TakeRest();

@@ -10,6 +10,9 @@ internal sealed class S3Exception(S3Error error, string? message = null) : Excep
     /// <summary>The code and the status.</summary>
     public S3Error Error => error;
 
+    /// <summary>True if the client lacks a right, although S3 prescribes another status than 403.</summary>
+    public bool IsDenial { get; init; }
+
     /// <summary>Further elements of the error document.</summary>
     public List<(string Name, string Value)> Details { get; } = [];
 

@@ -1,6 +1,7 @@
 using System.Net;
 using Quorate.Core;
 using Quorate.Doors.AccessKeys;
+using Quorate.Doors.Audit;
 using Quorate.Doors.Common;
 using Quorate.Doors.Dashboard;
 using Quorate.Doors.Http1;
@@ -55,6 +56,12 @@ internal sealed class S3Exchange(S3Session session) : IDisposable
 
     /// <summary>The operation's place in the table, or -1 while it is not known.</summary>
     public int Operation { get; set; } = -1;
+
+    /// <summary>Stands for the request's lines in the audit log.</summary>
+    public AuditReceipt AuditLines { get; set; }
+
+    /// <summary>True once the audit log has been told of the request's end.</summary>
+    public bool IsAudited { get; set; }
 
     /// <summary>The sender.</summary>
     public KeyCaller Caller { get; set; } = KeyCaller.Anonymous;

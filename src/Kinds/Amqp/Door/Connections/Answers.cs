@@ -94,7 +94,7 @@ internal sealed class Answers(Session session)
     private bool TryAnswer(Batch batch, in Step step)
     {
         if (step.Channel is not { } channel || step.IsDropped) { return true; }
-        if (session.IsAnswering && _client.Output.IsBackedUp) { return false; }
+        if (session.IsAnswering && (_client.Output.IsBackedUp || _client.Output.AwaitsAudit)) { return false; }
         OpResult result = step.Operation >= 0 ? _results[step.Operation]
             : _stopped.Contains(channel) ? new(Outcome.Skipped)
             : default;

@@ -34,7 +34,7 @@ internal static class AuditedSteps
             ];
         }
 
-        keyspace.Audit.Write(new(
+        AuditReceipt line = keyspace.Audit.Write(new(
             AuditTerms.EventOf(Methods.NameOf(step.Method)), AmqpKind.Machine.Name, keyspace.Name,
             ClusterUser.Shown(client.Caller.User), client.Address, outcome)
         {
@@ -42,6 +42,7 @@ internal static class AuditedSteps
             Reason = error == ErrorCode.None ? null : ProtocolException.NameOf(error),
             Details = [new("vhost", client.VirtualHost), .. names],
         });
+        if (outcome != AuditOutcome.Unknown) { client.Output.HoldFor(line); }
     }
 
     // A method that reaches the machine and is not listed here is always recorded.

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Quorate.Amqp.Door.Wire;
+using Quorate.Doors.Audit;
 using Quorate.Doors.Common;
 using Quorate.Doors.Sockets;
 
@@ -31,6 +32,7 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Turns turns, 
     private long _bodyEnd;
     private int _dropped; // The last bytes of that body's frames, which are neither sent nor in memory.
     private long _blockedAt;
+    private AuditReceipt _lines;
 
     /// <summary>Takes the frames.</summary>
     public FrameWriter Frames { get; } = new();
@@ -50,6 +52,12 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Turns turns, 
 
     /// <summary>True if the client has so many unread answers that its requests must wait.</summary>
     public bool IsBackedUp => _sent + _dropped + Frames.Length - Math.Max(_sent, _messagesEnd) > memory.SmallBytes;
+
+    /// <summary>True while the frames wait for the audit log. Further answers would prolong that wait.</summary>
+    public bool AwaitsAudit { get; private set; }
+
+    /// <summary>Sends nothing more until a line is stored, and breaks the connection if that fails.</summary>
+    public void HoldFor(AuditReceipt line) => _lines = _lines.And(line);
 
     /// <summary>Makes room for a message. If that fails, the connection gets a turn when it should try again.</summary>
     /// <param name="bytes">The size of its properties and its body.</param>
@@ -109,12 +117,19 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Turns turns, 
     {
         _growth.TryTake(out _);
         if (_flush.TryTake(out FlushResult flushed)) { IsBroken |= flushed.IsCompleted; }
+        AwaitsAudit &= _flush.IsActive;
     }
 
     /// <summary>Sends as much as the socket takes. The connection gets a turn when there is room again.</summary>
     public void Send()
     {
         bool wasFull = IsFull;
+        if (_lines.IsDue && !_flush.IsActive)
+        {
+            _flush.Start(WaitAsync(_lines));
+            (_lines, AwaitsAudit, _blockedAt) = (default, true, turns.Now);
+        }
+
         while (Frames.Length > 0 && _dropped == 0 && !_flush.IsActive && !IsBroken)
         {
             int length = (pipe as SocketWriter)?.SendNow(Frames.Written) ?? 0;
@@ -156,6 +171,9 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Turns turns, 
         (IsBroken, _dropped) = (true, 0);
         Frames.Consume(Frames.Length);
     }
+
+    private static async ValueTask<FlushResult> WaitAsync(AuditReceipt lines) =>
+        new(isCanceled: false, isCompleted: !await lines.WaitAsync().ConfigureAwait(false));
 
     private void Drop(StoredBody body)
     {

@@ -38,8 +38,14 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
         try
         {
             int status = 500;
+            AuditReceipt line;
             try { status = await api.AnswerAsync().ConfigureAwait(false); }
-            finally { api.Audit(status); }
+            finally { line = api.Audit(status); }
+            if (status < 400 && !await line.WaitAsync().ConfigureAwait(false))
+            {
+                status = api.Refuse(new(503, AuditReceipt.Failure));
+            }
+
             api._request.Release();
             api._response.Json.Flush();
             await api._response.SendAsync(session.Response, status).ConfigureAwait(false);
@@ -80,12 +86,13 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
         _ => "bad_request",
     };
 
-    private void Audit(int status)
+    private AuditReceipt Audit(int status)
     {
         (QueueKeyspace keyspace, AuditOutcome outcome) = (session.Keyspace, AuditTerms.OutcomeOf(status));
-        if (!keyspace.Audit.Wants(_class, keyspace.Name, outcome)) { return; }
+        if (!keyspace.Audit.Wants(_class, keyspace.Name, outcome)) { return default; }
         string user = ClusterUser.Shown(_caller.User);
-        keyspace.Audit.Write(new("management", AmqpKind.Machine.Name, keyspace.Name, user, session.Address, outcome)
+        return keyspace.Audit.Write(new(
+            "management", AmqpKind.Machine.Name, keyspace.Name, user, session.Address, outcome)
         {
             Class = _class,
             Reason = status < 400 ? null : NameOf(status),
@@ -111,12 +118,17 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
             if (e is CorruptFileException damage) { session.Keyspace.ReportDamage(damage); }
             if (refusal.Status == 401) { session.Response.Header("WWW-Authenticate", Challenge); }
             session.Response.Closes |= e is HttpException;
-            ClearResponse();
-            var json = new JsonObject { ["error"] = NameOf(refusal.Status), ["reason"] = refusal.Message };
-            if (IsBelow("/api/health") || IsBelow("/api/aliveness-test")) { json["status"] = "failed"; }
-            json.WriteTo(_response.Json);
-            return refusal.Status;
+            return Refuse(refusal);
         }
+    }
+
+    private int Refuse(ManagementException refusal)
+    {
+        ClearResponse();
+        var json = new JsonObject { ["error"] = NameOf(refusal.Status), ["reason"] = refusal.Message };
+        if (IsBelow("/api/health") || IsBelow("/api/aliveness-test")) { json["status"] = "failed"; }
+        json.WriteTo(_response.Json);
+        return refusal.Status;
     }
 
     private async ValueTask<int> RouteAsync(ShardId shard)

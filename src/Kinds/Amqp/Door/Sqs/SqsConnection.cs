@@ -37,6 +37,7 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
         (long begun, CallOutcome outcome) = (session.Transport.BeginTiming(), CallOutcome.Failed);
         AwsException? error = null;
         bool isServed = false;
+        AuditReceipt line;
         try
         {
             try
@@ -53,7 +54,12 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
             finally
             {
                 (string, AuditClass) asked = (call.Action?.Name ?? "Request", call.Action?.Audit ?? AuditClass.Session);
-                call.Audit(session.Keyspace, AmqpKind.Machine.Name, session.Address, asked, error, isServed);
+                line = call.Audit(session.Keyspace, AmqpKind.Machine.Name, session.Address, asked, error, isServed);
+            }
+
+            if (isServed && !await line.WaitAsync().ConfigureAwait(false))
+            {
+                output.Fail(error = SqsErrors.Of(RequestOutcome.Unknown, AuditReceipt.Failure));
             }
 
             await SendAsync(call, error).ConfigureAwait(false);

@@ -45,6 +45,9 @@ internal enum QueryCode : byte
     /// <summary>Reads the messages that wait in a shard; see <see cref="OutboxQuery"/>.</summary>
     Outbox = 32,
 
+    /// <summary><see cref="Run"/> with the client's address; see <see cref="ScriptQuery"/>.</summary>
+    RunScripts = 41,
+
     /// <summary>
     /// Runs a member's part of a client's command: member u64 | client id varint | user text | the user's
     /// <see cref="AccessUser.Made"/> varuint | <see cref="SessionAccess.IsNew"/> u8 | words.

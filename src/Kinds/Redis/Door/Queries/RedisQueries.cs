@@ -38,6 +38,7 @@ internal static class RedisQueries
     private static ShardQuery? Decode(RedisKeyspace keyspace, QueryCode code, ReadOnlyMemory<byte> body) => code switch
     {
         QueryCode.Run => new CommandQuery(keyspace, body),
+        QueryCode.RunScripts => new ScriptQuery(keyspace, body),
         QueryCode.Wait or QueryCode.WaitAsClient => WaitQuery.Decode(keyspace, code, body),
         QueryCode.Watch or QueryCode.Resolve => KeysQuery.Decode(keyspace, code, body),
         QueryCode.Count => CountQuery.Decode(keyspace, body.Span),

@@ -117,6 +117,7 @@ internal sealed class ScriptHost
         if (ownsUndo) { call.Data.BeginUndo(isScope: true); }
         call.Data.Undo!.BeginScript();
         bool isKept = false;
+        int notes = call.Runner.Denials.Count;
         try
         {
             long most = Math.Min(Limits.Steps, call.Runner.ScriptSteps);
@@ -154,6 +155,7 @@ internal sealed class ScriptHost
             _wordBytes.Clear(mostKept: 64 * 1024);
             call.Data.Undo!.EndScript();
             if (ownsUndo) { call.Data.EndUndo(isKept); }
+            if (ownsUndo && !isKept) { call.Runner.ForgetUndone(notes); }
             call.Data.Database = database;
             (call.Runner.Context, call.Runner.IsAwaited) = (context, isAwaited);
             (_runner, _isReadOnly) = (before, wasReadOnly);

@@ -16,10 +16,23 @@ internal static class AuditedRequests
         LegalHold,
     ];
 
-    /// <summary>Records a request that has ended.</summary>
-    public static void Record(S3Exchange exchange, S3Error? error, bool isServed)
+    /// <summary>Records a change that is about to be confirmed, and waits for its lines.</summary>
+    public static async ValueTask RecordChangeAsync(this S3Exchange exchange)
     {
-        if (!exchange.Keyspace.Audit.IsOn) { return; }
+        if (exchange.Method is "GET" or "HEAD") { return; } // A download can still fail.
+        Record(exchange, refusal: null, isServed: true);
+        if (!await exchange.AuditLines.WaitAsync().ConfigureAwait(false))
+        {
+            throw new S3Exception(S3Error.InternalError, AuditReceipt.Failure);
+        }
+    }
+
+    /// <summary>Records a request that has ended, unless it is recorded already.</summary>
+    public static void Record(S3Exchange exchange, S3Exception? refusal, bool isServed)
+    {
+        if (!exchange.Keyspace.Audit.IsOn || exchange.IsAudited) { return; }
+        exchange.IsAudited = true;
+        S3Error? error = refusal?.Error;
         S3Operation? operation = exchange.Operation < 0 ? null : S3Operations.All[exchange.Operation];
         AuditClass sort = operation?.Audit ?? AuditClass.Session;
         string? version = exchange.Query("versionId");
@@ -32,7 +45,9 @@ internal static class AuditedRequests
             sort = AuditClass.Admin;
         }
 
-        AuditOutcome outcome = isServed ? AuditOutcome.Ok : AuditTerms.OutcomeOf(error?.Status);
+        AuditOutcome outcome = isServed ? AuditOutcome.Ok
+            : refusal is { IsDenial: true } ? AuditOutcome.Denied
+            : AuditTerms.OutcomeOf(error?.Status);
         if (!exchange.Keyspace.Audit.Wants(sort, exchange.Keyspace.Name, outcome)) { return; }
         Write(exchange, operation?.Name ?? "Request", sort, outcome, error, (exchange.Key, version));
     }
@@ -56,7 +71,7 @@ internal static class AuditedRequests
             new("prefix", exchange.Query("prefix") ?? ""),
             .. ShownHeaders.Select(name => new LogField(name["x-amz-".Length..], exchange.Header(name) ?? "")),
         ];
-        exchange.Keyspace.Audit.Write(new(
+        AuditReceipt line = exchange.Keyspace.Audit.Write(new(
             AuditTerms.EventOf(operation), S3Kind.Machine.Name, exchange.Keyspace.Name, exchange.Caller.Name,
             exchange.Session.Address, outcome)
         {
@@ -64,5 +79,6 @@ internal static class AuditedRequests
             Reason = error?.Code,
             Details = [.. details.Where(static field => field.Value.Length > 0)],
         });
+        exchange.AuditLines = exchange.AuditLines.And(line);
     }
 }

@@ -75,9 +75,12 @@ internal static class NotificationHandlers
         RelayResult result =
             await relay.SendAsync(target, [test], cursor: null, call.Exchange.Gone).ConfigureAwait(false);
         if (result.Problem is not { } problem) { return; }
-        throw new S3Exception(
+        var refusal = new S3Exception(
             result.IsTransient ? S3Error.ServiceUnavailable : S3Error.InvalidArgument,
             $"Unable to validate the following destination configurations: {arn}. {problem}")
-            .With("ArgumentName1", arn).With("ArgumentValue1", problem);
+        {
+            IsDenial = result.IsDenied,
+        };
+        throw refusal.With("ArgumentName1", arn).With("ArgumentValue1", problem);
     }
 }
