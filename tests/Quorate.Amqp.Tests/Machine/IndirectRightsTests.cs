@@ -181,7 +181,7 @@ public sealed class IndirectRightsTests
     }
 
     [Fact]
-    public void A_paused_binding_stops_a_message_for_several_queues_only_if_another_user_expects_it()
+    public void A_message_that_misses_a_paused_binding_reaches_the_other_queues_and_is_not_confirmed()
     {
         _queues.Declare("own");
         _queues.Declare("other");
@@ -192,12 +192,9 @@ public sealed class IndirectRightsTests
         _users.Grant("ann", Own, Foreign);
         Do("ann", static to => to.Bind("foreign", "own", ""));
         _users.Grant("ann", Own);
-        Do("producer", static to => Publish(to, "foreign", "", "revoked"));
+        Assert.Equal(Outcome.Rejected, _users.As("producer", static to => Publish(to, "foreign", "", "revoked")).Outcome);
         _users.Grant("ann");
-        Do("producer", static to => Publish(to, "foreign", "", "deleted"));
-        _users.Grant("worker", Own);
-        OpResult result = _users.As("producer", static to => Publish(to, "foreign", "", "expected"));
-        Assert.Contains("is paused", result.Text, StringComparison.Ordinal);
+        Assert.Equal(Outcome.Rejected, _users.As("producer", static to => Publish(to, "foreign", "", "deleted")).Outcome);
         Do("boss", static to => to.Bind("foreign", "own", "another key"));
         Do("producer", static to => Publish(to, "foreign", "", "bound"));
         Assert.Equal(("bound", "revoked deleted bound"), (_queues.Ready("own"), _queues.Ready("other")));
@@ -222,6 +219,77 @@ public sealed class IndirectRightsTests
         _queues.Pass(1000);
         _queues.Pass(30_000);
         Assert.Equal("dead delayed", _queues.Ready("own"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_a_purge_drops_dead_letters_that_wait_at_a_paused_route(bool isBinding)
+    {
+        _queues.Declare("own");
+        _users.Grant("boss", Admin);
+        _users.Grant("ann", Own, Foreign);
+        string exchange = isBinding ? "foreign" : "own";
+        Do("ann", to => to.DeclareExchange(exchange, "fanout", default));
+        Do("ann", to => to.Bind(exchange, "own", ""));
+        Do("ann", to => to.DeclareQueue("foreign", Traits.AutoDelete, Table((DeadLetters, exchange))));
+        _users.Grant("bob", Foreign);
+        _users.Grant("ann", Own);
+        Kill("purged");
+        Assert.Contains("paused route", _users.As("boss", Delete).Text, StringComparison.Ordinal);
+        Assert.Equal(1, _users.As("boss", static to => to.Purge("foreign")).Numbers[0]);
+        Kill("kept");
+        _users.Connect("bob").Consume("foreign");
+        _users.Grant("bob"); // The last consumer goes.
+        _queues.Pass(DeadLetterLine.RetryMilliseconds);
+        _users.Grant("ann", Own, Foreign);
+        _queues.Pass(DeadLetterLine.RetryMilliseconds);
+        Assert.Equal("kept", _queues.Ready("own"));
+        Do("boss", Delete);
+
+        static void Delete(BatchWriter to) => to.DeleteQueue("foreign");
+
+        void Kill(string body)
+        {
+            Do("boss", to => Publish(to, "", "foreign", body, expiration: "0"));
+            _queues.Pass(DeadLetterLine.RetryMilliseconds);
+        }
+    }
+
+    [Fact]
+    public void Routes_of_an_earlier_release_pause_when_a_possible_author_would_gain_by_them()
+    {
+        _queues.Level = FeatureLevel.FifthRelease - 1;
+        _users.Grant("ann", Own, Foreign);
+        _users.Grant("bob", Own, Foreign);
+        _users.Grant("worker", Own);
+        Do("ann", static to =>
+        {
+            to.DeclareExchange("foreign", "fanout", default, Table(("alternate-exchange", "own")));
+            to.DeclareQueue("foreign", default, Table((DeadLetters, "own")));
+            to.DeclareQueue("own", default);
+            to.Bind("foreign", "own", "");
+        });
+        _queues.Level = FeatureLevel.FifthRelease;
+        _users.Grant("bob");
+        Assert.Equal(0, RouteRights.CountPaused(_queues.Store));
+        _users.Grant("ann", Own);
+        Assert.Equal(3, RouteRights.CountPaused(_queues.Store));
+        _users.Grant("ann", Own, Foreign);
+        Assert.Equal(0, RouteRights.CountPaused(_queues.Store));
+    }
+
+    [Fact]
+    public void A_route_from_before_the_login_follows_the_keyspaces_own_roles()
+    {
+        _queues.Declare("q");
+        _queues.Run(static to => to.Bind("amq.fanout", "q", ""));
+        AddOwnUser(KvPermissionType.ReadWrite);
+        byte[] source = "//amq.fanout"u8.ToArray();
+        _users.Apply(
+            new KvCommand.RoleGrant("ann", new(KvPermissionType.Read, source, default)),
+            new KvCommand.RoleGrant("ann", new(KvPermissionType.Write, source, default)));
+        Assert.Equal(1, RouteRights.CountPaused(_queues.Store));
     }
 
     [Fact]

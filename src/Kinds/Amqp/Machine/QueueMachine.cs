@@ -56,6 +56,17 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     }
 
     /// <inheritdoc/>
+    public new void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
+    {
+        List<QueueRights>? before = PresumedAuthors.MayRevoke(command) ? PresumedAuthors.Candidates(_state, store) : null;
+        base.Apply(command, store, reply);
+        if (before is not { Count: > 0 }) { return; }
+        Begin(command, store, mayPublish: false);
+        PresumedAuthors.Assign(_state, before);
+        _state.Dispatcher.Run();
+    }
+
+    /// <inheritdoc/>
     public void NoteTime(long clock, HybridTime stamp, int level, IStoreWriter store)
     {
         _entry = (clock, stamp.UnixMilliseconds, level);

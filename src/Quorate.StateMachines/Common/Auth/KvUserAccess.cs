@@ -86,6 +86,12 @@ public sealed class KvUserAccess
         || ((privileges & Privileges.Manage) != 0 && _manage.HasKeyWith(prefix))
         || ((privileges & Privileges.Add) != 0 && _add.HasKeyWith(prefix));
 
+    /// <summary>True if the user still has each of some earlier permissions and grants.</summary>
+    internal bool Keeps(KvUserAccess earlier) => IsRoot || (!earlier._of.Grants.Except(_of.Grants).Any()
+        && earlier._of.Permissions.All(one =>
+            (!one.Allows(KvPermissionType.Read) || MayRead(one.Key.Span, one.RangeEnd.Span))
+            && (!one.Allows(KvPermissionType.Write) || MayWrite(one.Key.Span, one.RangeEnd.Span))));
+
     /// <summary>Returns the rights without the permissions and grants whose first key meets a condition.</summary>
     internal KvUserAccess Without(Func<ReadOnlyMemory<byte>, bool> isLeftOut)
     {

@@ -26,7 +26,8 @@ internal static class MessageCalls
         {
             Outcome.Done => true,
             Outcome.Unroutable => false,
-            Outcome.Rejected => throw ManagementException.Invalid("A full queue has refused the message."),
+            Outcome.Rejected =>
+                throw ManagementException.Invalid("A full queue or a paused route has refused the message."),
             _ => throw ManagementException.Of(result),
         };
         new JsonObject { ["routed"] = isRouted }.WriteTo(call.Json);

@@ -125,6 +125,7 @@ public static class QueueOperations
         bool isEmpty = ready == 0 && !state.DeadLetters.MayWaitLong(queue);
         string? objection = ifEmpty && !isEmpty && (state.IsFifthRelease || !isUsed) ? "not empty"
             : isUsed ? "in use"
+            : state.DeadLetters.ArePaused(queue) ? "has dead letters at a paused route; resume it, or purge the queue"
             : null;
         if (objection is not null)
         {
@@ -142,6 +143,7 @@ public static class QueueOperations
         if (Guards.FindQueue(state, name, Need.Manage, out LiveQueue queue) is { } refusal) { return refusal; }
         long ready = queue.Counts.Ready;
         state.Backlog.Clear(queue, includesHidden);
+        if (state.DeadLetters.ArePaused(queue)) { ready += DeadLetterLine.Purge(state, queue); }
         return OpResult.Done(ready);
     }
 

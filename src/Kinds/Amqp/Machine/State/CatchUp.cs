@@ -46,7 +46,7 @@ internal sealed class CatchUp(QueueState state)
     /// <summary>The same, for those queues of a message in which its fate depends on their other messages.</summary>
     public bool TryFinishTargets(scoped in Message message)
     {
-        if (state.Publisher.Check(message).Outcome != Outcome.Done) { return true; }
+        if (state.Publisher.Check(message, mayBePartial: true).Outcome != Outcome.Done) { return true; }
         bool expiresAtOnce = Publisher.TtlOf(message.Properties) == 0;
         return state.Publisher.Router.Targets
             .FindAll(target => target is LiveQueue queue && (expiresAtOnce || queue.Settings.PublishDependsOnBacklog))

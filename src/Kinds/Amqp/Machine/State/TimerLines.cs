@@ -77,15 +77,15 @@ internal sealed class TimerLines
         if (Contains(line)) { _state.Store.Delete(KeyOf(line, time, kind, what)); }
     }
 
-    /// <summary>Removes the few timers in the second line of an owner that has ended.</summary>
-    public void ClearSide(long owner)
+    /// <summary>Removes the few timers in the second line of an owner, or those of one kind.</summary>
+    public void ClearSide(long owner, TimerKind? only = null)
     {
         foreach (byte[] key in Read(_state.Store, SideOf(owner), long.MaxValue, int.MaxValue))
         {
-            _state.Store.Delete(key);
+            if (only is null || KindOf(key) == only) { _state.Store.Delete(key); }
         }
 
-        Place(SideOf(owner), null);
+        Refresh(_state.Store, SideOf(owner));
     }
 
     /// <summary>Returns the first line with a due timer after a line, or else from the start; null for none.</summary>
@@ -142,6 +142,8 @@ internal sealed class TimerLines
         [.. Rows.Key(RowKind.Timer, line, time), (byte)kind, .. what[8..]];
 
     private static long TimeOf(ReadOnlySpan<byte> key) => BinaryPrimitives.ReadInt64BigEndian(key[9..]);
+
+    private static TimerKind KindOf(ReadOnlySpan<byte> key) => (TimerKind)key[17];
 
     private List<byte[]> Read(IStoreReader store, long line, long due, int count)
     {

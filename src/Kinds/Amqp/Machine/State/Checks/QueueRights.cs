@@ -70,6 +70,9 @@ public readonly struct QueueRights
             : default;
     }
 
+    /// <summary>True if the user has lost none of its earlier grants.</summary>
+    internal bool Keeps(in QueueRights earlier) => IsRoot || (earlier._user is { } old && _user?.Keeps(old) == true);
+
     /// <summary>True if the caller has a privilege on at least one name in the virtual host.</summary>
     internal bool HasSome(Privileges privileges, string virtualHost) => IsRoot
         || (_user is { } user && (_grants.In(_view, user, virtualHost).MayUseSome(KeyOf(virtualHost, ""), privileges)

@@ -8,8 +8,12 @@ namespace Quorate.Amqp.Machine;
 public sealed class Route(string author, string host, string? source, string? target)
 {
     private const char AdministratorMark = '\u0001';
+    private const char PresumedMark = '\u0002';
 
-    internal bool IsOfAdministrator => author is [AdministratorMark, ..];
+    /// <summary>Also true for a presumed author, because an administrator may be the real one.</summary>
+    internal bool IsOfAdministrator => author is [AdministratorMark or PresumedMark, ..];
+
+    internal bool IsPresumed => author is [PresumedMark, ..];
 
     internal string Author => IsOfAdministrator ? author[1..] : author;
 
@@ -20,9 +24,12 @@ public sealed class Route(string author, string host, string? source, string? ta
     internal string? Target => target;
 
     /// <summary>The last verdict, and what identifies the rights that gave it. It only saves work.</summary>
-    internal (object? Judge, bool IsPaused, bool HasReaders) Verdict { get; set; }
+    internal (object? Judge, bool IsPaused) Verdict { get; set; }
 
     /// <summary>Returns the stored form of an author; null for a caller without a user.</summary>
     internal static string? AuthorOf(in QueueRights rights) =>
         rights is { IsRoot: true, User: { } user } ? AdministratorMark + user : rights.User;
+
+    /// <summary>Returns the stored form of one of the <see cref="PresumedAuthors"/>.</summary>
+    internal static string Presumed(string user) => PresumedMark + user;
 }

@@ -29,20 +29,9 @@ public sealed class RouteRights
     public bool IsPaused(IStoreReader view, Route? route)
     {
         if (route is null) { return false; }
-        if (route.Verdict.Judge != _identity)
-        {
-            bool leaks = Leaks(view, route);
-            route.Verdict = (_identity, leaks, leaks && HasReaders(view, route));
-        }
-
+        if (route.Verdict.Judge != _identity) { route.Verdict = (_identity, Leaks(view, route)); }
         return route.Verdict.IsPaused;
     }
-
-    // True if the route was set up for other users, who still expect its messages. A subscriber that was revoked or
-    // deleted expects none, and a grant on the whole virtual host says nothing about one target.
-    private bool HasReaders(IStoreReader view, Route route) => route is { Host: var host, Target: { } target }
-        && !QueueRights.OfUser(view, route.Author, _grants).MayRead(host, target)
-        && TenantsOf(view, host).Any(user => user.MayRead(host, target) && !user.MayRead(host, ""));
 
     private bool Leaks(IStoreReader view, Route route)
     {

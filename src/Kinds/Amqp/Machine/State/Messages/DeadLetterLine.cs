@@ -30,6 +30,17 @@ internal static class DeadLetterLine
         Count(state, queue, letter, +1);
     }
 
+    /// <summary>Drops all dead letters of a line, and returns their number.</summary>
+    public static long Purge(QueueState state, LiveQueue queue)
+    {
+        QueueCounts counts = state.Change(queue.Counts);
+        long letters = counts.Dying;
+        (counts.Delayed, counts.Dying, counts.DyingBytes) = (counts.Delayed - letters, 0, 0);
+        state.Lines.ClearSide(queue.Id, TimerKind.DeadLetters);
+        state.Sweeps.Clear(queue.Id, PrefixOf(queue.Id), KeyOf(queue, state.NextId()));
+        return letters;
+    }
+
     /// <summary>Runs the timer.</summary>
     /// <param name="state">The machine's state.</param>
     /// <param name="id">The queue.</param>

@@ -37,6 +37,27 @@ internal sealed class DeadLetters(QueueState state)
     public bool MayWaitLong(LiveQueue queue) =>
         queue.Counts.Dying > 0 && (queue.Settings.KeepsDeadLetters || state.Users.IsEnabled);
 
+    /// <summary>True if the queue has waiting dead letters, and a route that they may need is paused.</summary>
+    public bool ArePaused(LiveQueue queue)
+    {
+        if (queue.Counts.Dying == 0 || !state.Users.IsEnabled) { return false; }
+        if (state.IsPaused(queue.Route)) { return true; }
+        (Stack<Exchange?> pending, HashSet<Exchange> seen) = (new([ExchangeOf(queue, DeathReason.Rejected)]), []);
+        while (pending.TryPop(out Exchange? exchange))
+        {
+            if (exchange is null || !seen.Add(exchange)) { continue; }
+            if (state.IsPaused(exchange.Route)) { return true; }
+            if (exchange.Alternate is { } name) { pending.Push(queue.Host.Exchanges.GetValueOrDefault(name)); }
+            foreach (Binding binding in exchange.Bindings.Values)
+            {
+                if (state.IsPaused(binding.Route)) { return true; }
+                pending.Push(binding.Destination as Exchange);
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>Makes a dead letter of a copy that is in no row.</summary>
     public void Kill(LiveQueue queue, in Entry entry, DeathReason reason)
     {

@@ -24,7 +24,9 @@ internal sealed class Publisher(QueueState state)
     /// Checks a message of the command's sender and routes it, without changing the state. The result is Done,
     /// Unroutable or a failure, and the router has the targets.
     /// </summary>
-    public OpResult Check(scoped in Message message)
+    /// <param name="message">The message.</param>
+    /// <param name="mayBePartial">True if a paused route is no failure as long as another target is left.</param>
+    public OpResult Check(scoped in Message message, bool mayBePartial = false)
     {
         string name = Encoding.UTF8.GetString(message.Exchange);
         if (name.Length > 0 && !state.Rights.MayWrite(state.Host.Name, name))
@@ -49,7 +51,7 @@ internal sealed class Publisher(QueueState state)
             : state.IsFifthRelease ? Router.FindSteered(exchange, HideBlindCopies(message), IsDenied)
             : null;
         if (denied is not null) { return Refusals.Denied(state, "write", Refusals.Queue(state, denied)); }
-        if (Router.IsBlocked)
+        if (Router.IsBlocked && !(mayBePartial && Router.Targets.Count > 0))
         {
             return new(
                 ReplyCode.PreconditionFailed,
@@ -90,8 +92,13 @@ internal sealed class Publisher(QueueState state)
     /// <param name="delay">Replaces the default delay of its queues, in milliseconds.</param>
     public OpResult Publish(scoped in Message message, scoped ReadOnlySpan<byte> encoded, long? delay = null)
     {
-        OpResult result = Check(message);
-        return result.Outcome == Outcome.Done ? PublishRouted(message, encoded, delay) : result;
+        OpResult result = Check(message, mayBePartial: true);
+        if (result.Outcome != Outcome.Done) { return result; }
+
+        // A paused route refuses like a full queue, so that revoking one subscriber does not starve the others.
+        bool isPartial = Router.IsBlocked;
+        result = PublishRouted(message, encoded, delay);
+        return isPartial ? new(Outcome.Rejected) : result;
     }
 
     /// <summary>The same, for a message that has just passed <see cref="Check"/>, to the router's targets.</summary>

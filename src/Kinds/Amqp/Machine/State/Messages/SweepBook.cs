@@ -122,7 +122,7 @@ internal sealed class SweepBook(QueueState state, IStoreReader opened)
                 return;
             case RowKind.Delayed when DeadLetterLine.Has(key):
                 state.Store.Delete(key);
-                state.DeadLetters.MoveFrom(sweep.Deleted!, entry);
+                if (sweep.Deleted is not null) { state.DeadLetters.MoveFrom(sweep.Deleted, entry); }
                 break;
             case RowKind.Delayed when entry.Fate != DeathReason.None && sweep.Deleted is null:
                 return; // A purge leaves dead letters on their way.

@@ -8,7 +8,7 @@ internal sealed class Router(QueueState state)
     private readonly List<string> _keys = [];
     private readonly List<Binding> _matches = [];
     private readonly Stack<Exchange> _pending = new();
-    private readonly List<(Route Route, Destination Target)> _paused = [];
+    private readonly List<Destination> _paused = [];
     private long _visit;
     private bool _looksAhead;
 
@@ -18,12 +18,8 @@ internal sealed class Router(QueueState state)
     /// <summary>The routing keys of the last routing.</summary>
     public List<string> Keys => _keys;
 
-    /// <summary>
-    /// True if the routed message would be lost at a paused route. If another queue gets the message, only a
-    /// route with readers counts, so that revoking one subscriber does not stop the others.
-    /// </summary>
-    public bool IsBlocked => _paused.Count > 0
-        && _paused.Exists(one => one.Target.Visit != _visit && (Targets.Count == 0 || one.Route.Verdict.HasReaders));
+    /// <summary>True if a paused route keeps the routed message from a destination.</summary>
+    public bool IsBlocked => _paused.Count > 0 && _paused.Exists(one => one.Visit != _visit);
 
     /// <summary>Returns the header <c>x-delay</c> in milliseconds. Some clients send it as a string.</summary>
     public static long DelayOf(scoped in MessageProperties properties) =>
@@ -117,7 +113,7 @@ internal sealed class Router(QueueState state)
     private bool TryReach(Destination destination, Route? route)
     {
         bool isPaused = state.IsPaused(route);
-        if (isPaused) { _paused.Add((route!, destination)); }
+        if (isPaused) { _paused.Add(destination); }
         else { Reach(destination); }
         return !isPaused;
     }

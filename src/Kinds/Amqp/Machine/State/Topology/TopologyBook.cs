@@ -43,6 +43,8 @@ internal sealed class TopologyBook
 
     public IEnumerable<LiveQueue> Queues => _byId.Values.OfType<LiveQueue>();
 
+    public IEnumerable<Exchange> Exchanges => _byId.Values.OfType<Exchange>();
+
     public VirtualHost? Host(string name) => _hosts.GetValueOrDefault(name);
 
     public Destination? Find(long id) => _byId.GetValueOrDefault(id);
