@@ -104,7 +104,7 @@ internal static class AdminRpcs
         Unary("/etcdserverpb.Auth/UserDelete", "/v3/auth/user/delete", RpcAccess.ByRequest,
             AuthUserDeleteRequest.Parser, static (s, r, c) => s.Users.UserDelete(r, c)),
         Unary("/etcdserverpb.Auth/UserChangePassword", "/v3/auth/user/changepw", RpcAccess.ByRequest,
-            AuthUserChangePasswordRequest.Parser, static (s, r, c) => s.Users.UserChangePassword(r, c)),
+            AuthUserChangePasswordRequest.Parser, static (s, r, c) => s.Rotation.Change(r, c)),
         Unary("/etcdserverpb.Auth/UserGrantRole", "/v3/auth/user/grant", RpcAccess.ByRequest,
             AuthUserGrantRoleRequest.Parser, static (s, r, c) => s.Users.UserGrantRole(r, c)),
         Unary("/etcdserverpb.Auth/UserRevokeRole", "/v3/auth/user/revoke", RpcAccess.ByRequest,

@@ -51,8 +51,8 @@ internal sealed class AdminService : IAdminService
         Recovery = new RecoveryAdmin(served);
         Schedule = new ScheduleAdmin(served, checkLocation, hasBackupKey);
         Users = new UserAdmin(served, Passwords, spreader);
-        Rotation = new PasswordAdmin(served, Passwords, Users, spreader);
         Logins = new Logins(served, Passwords, Users, spreader);
+        Rotation = new PasswordAdmin(served, Passwords, Users, spreader, Logins.Fresh);
         _localLogins = new LocalLogins(served, Logins);
         ClusterLogins = new ClusterLogins(served.Node, Logins);
         Access = new ClusterAccessAdmin(served, Users);

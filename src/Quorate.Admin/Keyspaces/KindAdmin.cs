@@ -1,6 +1,8 @@
 using Google.Protobuf;
 using Quorate.Core;
+using Quorate.Doors.AccessKeys;
 using Quorate.Doors.Common;
+using Quorate.Doors.Dashboard;
 using Quorate.Doors.Kinds;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Replication;
@@ -21,8 +23,8 @@ internal sealed class KindAdmin(ServedKeyspace served, ClusterKeyAdmin keys)
     public ValueTask<RpcResult> Run(KindCommandRequest request, RpcCall call) =>
         Run(request, call, served.Node.AgreedTime.ToUnixTimeMilliseconds(), attempt: 1);
 
-    private static RpcResult Answer(ReadOnlyMemory<byte> reply) =>
-        RpcResult.Of(new KindCommandResponse { Payload = UnsafeByteOperations.UnsafeWrap(reply) });
+    private static RpcResult Answer(ReadOnlyMemory<byte> reply, params IEnumerable<string> more) =>
+        RpcResult.Of(new KindCommandResponse { Payload = UnsafeByteOperations.UnsafeWrap(reply), MoreKeys = { more } });
 
     private async ValueTask<RpcResult> Run(KindCommandRequest request, RpcCall call, long now, int attempt)
     {
@@ -36,7 +38,13 @@ internal sealed class KindAdmin(ServedKeyspace served, ClusterKeyAdmin keys)
             await served.Read(ReadLevel.Linearizable, call, allowedOnLearner: false, needs).ConfigureAwait(false);
         using IReadView? view = opened;
         if (view is null) { return error!; }
-        if (isOfCluster || request.HasExpiresInMs)
+        if (request is { Command: KeyAdmin.CreateExpiring, HasExpiresInMs: true, ExpiresInMs: 0 })
+        {
+            return new RpcError(
+                GrpcStatus.InvalidArgument, "the key would expire at once; give --expires-in a duration, or 'never'");
+        }
+
+        if ((isOfCluster && request.Command != KeyAdmin.List) || request.HasExpiresInMs)
         {
             await ClusterSetUp.WaitForLevelAsync(served.Node, call.Stop).ConfigureAwait(false);
             error = Lifetimes.Objection(served.Node, "cluster-wide and expiring access keys", request.ExpiresInMs);
@@ -47,9 +55,9 @@ internal sealed class KindAdmin(ServedKeyspace served, ClusterKeyAdmin keys)
         long? expires = request.HasExpiresInMs ? now + request.ExpiresInMs : null;
         if (isOfCluster)
         {
-            (ReadOnlyMemory<byte> list, error) =
-                await keys.RunAsync(OrderOf(AuthQueries.User(view, sender)), call.Stop).ConfigureAwait(false);
-            return error is null ? Answer(list) : error;
+            KvUser? user = AuthQueries.User(view, sender);
+            (ReadOnlyMemory<byte> list, error) = await keys.RunAsync(OrderOf(user), call.Stop).ConfigureAwait(false);
+            return error ?? Answer(list, request.Command == KeyAdmin.List ? KeyspacesWithKeys(view, user) : []);
         }
 
         if (command is null || served.Node.Keyspaces.Find(served.Shard) is not { } keyspace)
@@ -57,7 +65,8 @@ internal sealed class KindAdmin(ServedKeyspace served, ClusterKeyAdmin keys)
             return new RpcError(
                 GrpcStatus.FailedPrecondition,
                 $"the keyspace {served.Name} is of the kind {served.Kinds.NameOf(served.Machine)}, which "
-                + "does not have this command; choose another keyspace with --keyspace");
+                + (request.Kind == KeyspaceRules.DefaultName ? "has no access keys" : "does not have this command")
+                + "; choose another keyspace with --keyspace");
         }
 
         await default(PoolThread);
@@ -105,6 +114,16 @@ internal sealed class KindAdmin(ServedKeyspace served, ClusterKeyAdmin keys)
         return error is null || error == ClusterKeyAdmin.NotOwn || error == ClusterKeyAdmin.NoSuchKey
             ? reply
             : throw new ClusterKeyException(error);
+    }
+
+    private IEnumerable<string> KeyspacesWithKeys(IReadView view, KvUser? user)
+    {
+        UserRights? rights = user is null ? null : UserRights.Of(view, user);
+        return served.Node.Keyspaces.All
+            .Where(one => served.Member.Kinds.Find(one.Machine)?.Commands.Any(IsList) == true)
+            .Select(static one => one.Name).Where(name => rights?.Sees(name) != false);
+
+        static bool IsList(KindCommand command) => command.Name == KeyAdmin.List;
     }
 
     private string SenderOf(IReadView view, RpcCall call)

@@ -27,6 +27,9 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
     private readonly ShardId _shard = served.Shard;
     private readonly AuthGate _auth = served.Access.Gate;
 
+    /// <summary>The last logins.</summary>
+    public FreshLogins Fresh { get; } = new(served.Node.Time);
+
     /// <summary>Gives a token for a password. It is good at every member, as soon as this is answered.</summary>
     public async ValueTask<RpcResult> Authenticate(AuthenticateRequest request, RpcCall call)
     {
@@ -78,12 +81,13 @@ internal sealed class Logins(ServedKeyspace served, Passwords passwords, UserAdm
                     ? RpcResult.Of(new AuthenticateResponse
                     {
                         Header = header,
-                        Token = signed.Sign(_shard, user.Name, revision, _node.AgreedTime),
+                        Token = Fresh.Note(
+                            signed.Sign(_shard, user.Name, revision, _node.AgreedTime), user.PasswordRevision),
                     })
                     : RpcErrors.VerifyOnly;
             }
 
-            string token = NewToken();
+            string token = Fresh.Note(NewToken(), user.PasswordRevision);
             byte[] hash = TokenUses.HashOf(token);
             served.Access.TokenUses.IsRenewalDue(hash, _node.Time.Milliseconds);
             var add = new KvCommand.TokenAdd(

@@ -18,12 +18,23 @@ namespace Quorate.Admin;
 /// <param name="passwords">Hashes and compares passwords.</param>
 /// <param name="users">Replicates the changes.</param>
 /// <param name="spreader">Copies the cluster's users to the keyspaces.</param>
-internal sealed class PasswordAdmin(ServedKeyspace served, Passwords passwords, UserAdmin users, UserSpreader spreader)
+/// <param name="fresh">The logins that can stand for the current password.</param>
+internal sealed class PasswordAdmin(
+    ServedKeyspace served, Passwords passwords, UserAdmin users, UserSpreader spreader, FreshLogins fresh)
 {
     private int Cost => served.Member.Auth.PasswordCost;
 
+    /// <summary>Serves etcd's call. Without the lock it is only for administrators, as in etcd.</summary>
+    public ValueTask<RpcResult> Change(AuthUserChangePasswordRequest request, RpcCall call) =>
+        served.Node.Keyspaces.IsLocked
+            ? Set(new() { User = request.Name, Password = request.Password }, current: null, call)
+            : users.UserChangePassword(request, call);
+
     public ValueTask<RpcResult> Set(SetPasswordRequest request, RpcCall call) =>
-        RunAsync(request.User, request.CurrentPassword, call, async (view, user, sender) =>
+        Set(request, request.CurrentPassword, call);
+
+    private ValueTask<RpcResult> Set(SetPasswordRequest request, string? current, RpcCall call) =>
+        RunAsync(request.User, current, call, async (view, user, sender) =>
         {
             bool keepsOld = request.KeepOld || request.HasKeepOldMs;
             if (!keepsOld && !sender.IsMember)
@@ -79,7 +90,7 @@ internal sealed class PasswordAdmin(ServedKeyspace served, Passwords passwords, 
 
     // The change gets the call in whose name it may propose a command.
     private async ValueTask<RpcResult> RunAsync(
-        string name, string current, RpcCall call, Func<IReadView, KvUser, RpcCall, ValueTask<RpcResult>> change)
+        string name, string? current, RpcCall call, Func<IReadView, KvUser, RpcCall, ValueTask<RpcResult>> change)
     {
         (IReadView? opened, RpcError? error) = await served.Read(
             ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.User).ConfigureAwait(false);
@@ -94,6 +105,16 @@ internal sealed class PasswordAdmin(ServedKeyspace served, Passwords passwords, 
         try
         {
             if (refusal == KvRefusal.None) { return await change(view, user, call).ConfigureAwait(false); }
+            if (current is null)
+            {
+                return fresh.Has(call.Token ?? "", user.PasswordRevision)
+                    ? await change(view, user, call with { IsMember = true }).ConfigureAwait(false)
+                    : new RpcError(
+                        GrpcStatus.PermissionDenied,
+                        "this change must follow a login with the newest password at the same member; give only one "
+                        + "endpoint, or use 'quorate user passwd'");
+            }
+
             KvUser? known = await passwords
                 .Recognize(new(null, user, default), new(served.Name, name, current), Cost, call.Stop)
                 .ConfigureAwait(false);

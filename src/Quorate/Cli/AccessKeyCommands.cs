@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
+using Quorate.Client.Calls;
 using Quorate.Doors.AccessKeys;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.StateMachines.Common;
@@ -87,17 +88,38 @@ internal static class AccessKeyCommands
         verb.SetAction(async (parsed, stop) =>
         {
             var request = new KindCommandRequest { Command = KeyAdmin.List };
-            List<KeyInfo> keys = KeyInfo.Read((await calls.CallAsync(parsed, request, isWrite: false, stop)).Span);
+            KindCommandResponse first = await calls.SendAsync(parsed, request, isWrite: false, keyspace: null, stop);
+            List<JsonObject> keys = KeyInfo.Read(first.Payload.Span).ConvertAll(static key => Json(key));
+            ExitCode code = ExitCode.Ok;
+            foreach (string keyspace in first.MoreKeys)
+            {
+                try
+                {
+                    KindCommandResponse own = await calls.SendAsync(parsed, request, isWrite: false, keyspace, stop);
+                    keys.AddRange(KeyInfo.Read(own.Payload.Span).Where(static key => !key.IsOfCluster)
+                        .Select(key => Json(key, keyspace)));
+                }
+                catch (CliException e)
+                {
+                    // A keyspace may admit only its own users, whose keys are not the caller's concern.
+                    if (e.InnerException is not RpcFailure { IsDenied: true }) { code = e.Code; }
+                    parsed.InvocationConfiguration.Error.WriteLine(
+                        TerminalText.Clean($"Warning: The list lacks the keys of keyspace {keyspace}: {e.Message}"));
+                }
+            }
+
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (calls.IsJson(parsed))
             {
-                output.WriteLine(new JsonObject { ["keys"] = new JsonArray([.. keys.Select(Json)]) }.ToJsonString());
+                output.WriteLine(new JsonObject { ["keys"] = new JsonArray([.. keys]) }.ToJsonString());
             }
             else
             {
                 string[] titles = ["ID", "USER", "SCOPE", "CREATED", "STATUS", "EXPIRES", "KEYSPACES"];
                 Table.Write(output, [titles, .. keys.Select(Row)]);
             }
+
+            return (int)code;
         });
         return verb;
     }
@@ -152,10 +174,10 @@ internal static class AccessKeyCommands
         return verb;
     }
 
-    private static string[] Row(KeyInfo key) =>
-        [.. Json(key).Select(static field => TerminalText.Clean(field.Value?.GetValue<string>() ?? Never))];
+    private static string[] Row(JsonObject key) =>
+        [.. key.Select(static field => TerminalText.Clean(field.Value?.GetValue<string>() ?? Never))];
 
-    private static JsonObject Json(KeyInfo key) => new()
+    private static JsonObject Json(KeyInfo key, string keyspace = "this") => new()
     {
         ["accessKeyId"] = key.Id,
         ["user"] = ClusterUser.Shown(key.User),
@@ -163,7 +185,7 @@ internal static class AccessKeyCommands
         ["created"] = Date(key.Created),
         ["status"] = key.IsValid ? "active" : key.HasExpired ? "expired" : "inactive",
         ["expires"] = key.Expires is { } end ? Date(end) : null,
-        ["keyspaces"] = key.IsOfCluster ? "all" : "this",
+        ["keyspaces"] = key.IsOfCluster ? "all" : keyspace,
     };
 
     private static string Date(long time) => $"{DateTimeOffset.FromUnixTimeMilliseconds(time):s}Z";

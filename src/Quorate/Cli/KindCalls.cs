@@ -1,6 +1,8 @@
 using System.CommandLine;
+using Quorate.Admin;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Cli;
 
@@ -29,15 +31,28 @@ internal sealed class KindCalls
 
     /// <summary>Sends a request, and returns the payload of the reply.</summary>
     public async Task<ReadOnlyMemory<byte>> CallAsync(
-        ParseResult parsed, KindCommandRequest request, bool isWrite, CancellationToken stop)
+        ParseResult parsed, KindCommandRequest request, bool isWrite, CancellationToken stop) =>
+        (await SendAsync(parsed, request, isWrite, keyspace: null, stop)).Payload.Memory;
+
+    /// <summary>Sends a request to a keyspace. Null means the one that the command line names.</summary>
+    public async Task<KindCommandResponse> SendAsync(
+        ParseResult parsed, KindCommandRequest request, bool isWrite, string? keyspace, CancellationToken stop)
     {
         request.Kind = _kind;
-        using RpcClient client = Common.Client(parsed, _endpoints);
+        using RpcClient client = Common.Client(parsed, _endpoints, keyspace);
         TimeSpan timeout = Common.TimeoutOf(parsed, _timeout);
         try
         {
-            return (await VerbCalls.CallAsync(client, Rpcs.KindCommand, request, timeout, isWrite, stop))
-                .Payload.Memory;
+            return await VerbCalls.CallAsync(client, Rpcs.KindCommand, request, timeout, isWrite, stop);
+        }
+        catch (CliException e) when (IsUnknownToMember(request, e.Message))
+        {
+            throw new CliException(
+                ExitCode.Precondition,
+                "The member runs an older version, which lacks this command. Upgrade all members first."
+                + (ClusterKeyAdmin.Serves(request.Command)
+                    ? " Until then, use 'quorate s3 key', 'dynamodb key' or 'sqs key', without an expiry."
+                    : ""), e);
         }
         catch (CliException e) when (e.InnerException?.Message == FailureClassifier.NoSpace)
         {
@@ -47,4 +62,9 @@ internal sealed class KindCalls
                 + "'quorate keyspace update'.", e);
         }
     }
+
+    // Such a member advises another keyspace, although this is the right one.
+    private bool IsUnknownToMember(KindCommandRequest request, string error) =>
+        error.Contains("does not have this command", StringComparison.Ordinal)
+        && (request.Kind == KeyspaceRules.DefaultName || error.Contains($"kind {_kind},", StringComparison.Ordinal));
 }

@@ -136,6 +136,8 @@ public sealed class KindCredentialTests
         Assert.Contains("only an administrator", (await cluster.TryRunAsync("user key create root" + AsTenant)).Output);
         Assert.Contains("only its user", (await cluster.TryRunAsync($"s3 key delete {brief.Name}{AsTenant}")).Output);
         Assert.DoesNotContain(lasting.Name, await cluster.RunAsync("user key list" + AsTenant));
+        Assert.Matches($"{local.Name} .* s3", await cluster.RunAsync("user key list" + AsRoot));
+        Assert.Contains("at once", (await cluster.TryRunAsync("user key create --expires-in 0s" + AsRoot)).Output);
 
         using RpcClient root = cluster.Admin("a", user: Root), inS3 = cluster.Admin("a", OfAws[0], Root);
         var change = new AuthUserChangePasswordRequest { Name = Root.Name, Password = Root.Password };

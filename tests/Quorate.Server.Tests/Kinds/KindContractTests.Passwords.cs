@@ -22,6 +22,7 @@ public sealed partial class KindContractTests
 
         // The old password cannot take the account over, and a repeated rotation cannot displace it.
         await RefusedAsync("newest password", "first", new() { Password = "stolen" });
+        await Assert.ThrowsAsync<RpcFailure>(() => ChangeAsEtcdctlAsync("first", "stolen"));
         await RefusedAsync("two passwords", "second", new() { Password = "third", KeepOld = true });
         await RefusedAsync("permission denied", "second", new() { User = "root", Password = "stolen" });
         using (RpcClient app = cluster.Admin("a", user: new("app", "second")))
@@ -45,6 +46,14 @@ public sealed partial class KindContractTests
 
         await SetAsync("third", new() { Password = "fourth" });
         await third.ExpectEndedAsync();
+        await ChangeAsEtcdctlAsync("fourth", "fifth");
+        await SetAsync("fifth", new() { Password = "sixth" });
+
+        async Task ChangeAsEtcdctlAsync(string current, string next)
+        {
+            using RpcClient app = cluster.Admin("a", user: new("app", current));
+            await app.CallAsync(Rpcs.UserChangePassword, new() { Name = "app", Password = next }, Eventually.Deadline);
+        }
 
         async Task SetAsync(string current, SetPasswordRequest request)
         {
