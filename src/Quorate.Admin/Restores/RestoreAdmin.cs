@@ -51,14 +51,14 @@ internal sealed class RestoreAdmin(
         }
 
         if (error is not null) { return error; }
-        ulong initialRoot = 0;
+        (ulong initialRoot, ulong root) = (0, 0);
         if (request is { Name: Default, CheckOnly: true })
         {
             (IReadView? opened, error) = await served.Read(
                 ReadLevel.Linearizable, call, allowedOnLearner: false, KvNeeds.Root).ConfigureAwait(false);
             using IReadView? view = opened;
             if (view is null) { return error!; }
-            initialRoot = AccessRows.InitialRoot(view);
+            (initialRoot, root) = (AccessRows.InitialRoot(view), AccessRows.CurrentRoot(view));
         }
 
         IEnumerable<ShardId> placed = request.Copies > 0 && _node.Keyspaces.FindAny(request.Name) is { } keyspace
@@ -67,6 +67,7 @@ internal sealed class RestoreAdmin(
         return Answer(new()
         {
             InitialRoot = initialRoot,
+            Root = root,
             BatchBytes = Math.Min(MaxBatchBytes, served.Member.MaxRequestBytes),
             SurplusReplicas = placed.Sum(shard => Math.Max(0, _node.HoldersOf(shard).Count - request.Copies)),
         });

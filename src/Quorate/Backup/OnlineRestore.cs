@@ -123,7 +123,7 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
         if (target.Name == KeyspaceRules.DefaultName)
         {
             KeyspaceInfo? present = (await ListAsync(stop)).GetValueOrDefault(target.Name);
-            _isRebuild = await _access.IsRebuildAsync(plan, present, answer.InitialRoot, stop);
+            _isRebuild = await _access.IsRebuildAsync(plan, present, answer, stop);
         }
 
         return RestoresCredentials || _isRebuild

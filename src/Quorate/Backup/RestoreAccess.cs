@@ -22,7 +22,7 @@ internal sealed class RestoreAccess(RpcClient client, TimeSpan timeout)
     /// <summary>What a restore says if it has brought credentials or rights back.</summary>
     public const string Warning =
         "Warning: Users, passwords, access keys and rights are now as they were in the backup. Revoke again what was "
-        + "revoked since then, before clients connect.";
+        + "revoked since then, before clients connect. See 'quorate user list' and 'quorate user key list'.";
 
     private bool? _isLocked;
 
@@ -47,17 +47,20 @@ internal sealed class RestoreAccess(RpcClient client, TimeSpan timeout)
     /// <summary>True if the cluster was started to replace the one that a backup of default comes from.</summary>
     /// <param name="plan">That backup.</param>
     /// <param name="present">The cluster's default keyspace.</param>
-    /// <param name="initialRoot">Its <see cref="AccessRows.InitialRoot"/>.</param>
+    /// <param name="check">Its answer to the check of the restore.</param>
     /// <param name="stop">Gives up.</param>
     public async Task<bool> IsRebuildAsync(
-        RestorePlan plan, KeyspaceInfo? present, ulong initialRoot, CancellationToken stop)
+        RestorePlan plan, KeyspaceInfo? present, RestoreResponse check, CancellationToken stop)
     {
         if (present is { Restoring: false, RestoredFrom: not 0 }) { return false; }
+
+        // The cluster has the backup's root, so its credentials continue those of the backup, even under another id.
+        if (check.Root != 0 && check.Root == plan.Root && present is not { Restoring: true }) { return false; }
         AuthUserListResponse list = await CallAsync(Rpcs.UserList, new(), stop);
 
         // A cluster that is started again with the same settings has the same id, but it has lost its users. If it
         // has locked itself at its start, its root has the same password with another salt.
-        bool hasNewRoot = initialRoot != 0 && plan.Root != 0 && initialRoot != plan.Root;
+        bool hasNewRoot = check.InitialRoot != 0 && plan.Root != 0 && check.InitialRoot != plan.Root;
         return hasNewRoot || list.Header.ClusterId != plan.Newest?.Cluster
             ? list.Users.All(static user => user == KvUser.Root)
             : list.Users.Count == 0 && plan.Access.HasFlag(DumpedAccess.OwnLogin);

@@ -93,6 +93,24 @@ public sealed class LockAtStartTests
     }
 
     [Fact]
+    public async Task A_cluster_that_was_rebuilt_from_data_directories_gets_no_credentials_again()
+    {
+        const string AsRoot = " --user root:secret";
+        await using var servers = new HostedServers();
+        (string backups, string peer) = (servers.DirectoryOf("backups"), $"http://127.0.0.1:{servers.Port("peer")}");
+        await servers.Start("a", (SettingKeys.BcryptCost, "4")).ReadyAsync();
+        await DoAsync(
+            servers, "a", "user add root:secret", "user grant-role root root", "user add app:secret", "auth enable",
+            $"backup --all --to {backups}{AsRoot}");
+        string line = $"restore {backups} --data-dir {servers.DirectoryOf("b")} --name b --initial-cluster b={peer} "
+            + $"--initial-advertise-peer-urls {peer}";
+        Assert.Equal(0, await CommandLine.RunAsync(line.Split(' '), TextWriter.Null, TextWriter.Null));
+        await servers.Start("b", (SettingKeys.ListenPeerUrls, peer)).ReadyAsync();
+        await DoAsync(servers, "b", "user delete app" + AsRoot, $"restore {backups}{AsRoot}");
+        Assert.Equal("root", (await RunAsync(servers, "b", "user list" + AsRoot, seconds: 120)).Output.Trim());
+    }
+
+    [Fact]
     public async Task A_data_directory_is_restored_for_a_member_whose_peers_use_TLS()
     {
         await using var servers = new HostedServers();

@@ -7,6 +7,7 @@ using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
+using Quorate.StateMachines;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
@@ -24,6 +25,20 @@ public sealed class AccessTests
         foreach (string name in new[] { "root", "alice" }) { Do(new KvCommand.UserAdd(name, "p"u8.ToArray(), HasPassword: true)); }
         Do(new KvCommand.UserGrantRole("root", "root"));
         Do(new KvCommand.AuthEnable());
+    }
+
+    [Fact]
+    public void A_restore_keeps_only_the_ACLs_that_deny()
+    {
+        var allow = new Acl(
+            AclResource.Topic, AclPattern.Literal, "orders", "User:alice", "*", AclOperation.Read, AclPermission.Allow);
+        Acl deny = allow with { Permission = AclPermission.Deny };
+        foreach (Acl acl in (Acl[])[allow, deny])
+        {
+            KafkaKind.Machine.AccessRows.Put(StreamRows.AclRow(acl), [], RestoredLogin.Closed, _streams.Store);
+        }
+
+        Assert.Equal([deny], AccessQueries.Acls(_streams.Store));
     }
 
     // Goal: a door that has not heard of users yet lets nothing through, and can tell by the reply.
