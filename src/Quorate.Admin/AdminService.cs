@@ -55,7 +55,7 @@ internal sealed class AdminService : IAdminService
         Rotation = new PasswordAdmin(served, Passwords, Users, spreader, Logins.Fresh);
         _localLogins = new LocalLogins(served, Logins);
         ClusterLogins = new ClusterLogins(served.Node, Logins);
-        Access = new ClusterAccessAdmin(served, Users);
+        Access = new ClusterAccessAdmin(served, Users, survey);
         Backups = new BackupAdmin(served);
         Chunks = new ChunkAdmin(served, Restores);
     }

@@ -182,6 +182,8 @@ public sealed class AspireTests : IDisposable
             Tool.Run(ServerProcess.Binary, [.. command.Split(' '), "--endpoints", endpoint]).Succeeded();
         }
 
+        Assert.NotNull(await db.Resource.FindLeaderAsync("default", Stop));
+        Tool.Run(ServerProcess.Binary, ["auth", "lock", "--user", "root:secret", "--endpoints", endpoint]).Succeeded();
         await AssertRunsAsync(app, "db", QuorateResource.KillLeaderCommand);
         await app.ResourceNotifications.WaitForResourceAsync("db", KnownResourceStates.TerminalStates, Stop);
         await AssertRunsAsync(app, "db-1", KnownResourceCommands.StartCommand);

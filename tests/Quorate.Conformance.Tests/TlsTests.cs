@@ -56,6 +56,30 @@ public sealed class TlsTests(TlsCluster cluster) : IClassFixture<TlsCluster>
     }
 
     [Fact]
+    public void A_client_without_a_certificate_resumes_its_session()
+    {
+        const string Twice = """
+            import socket, ssl, sys
+            context, session = ssl.create_default_context(cafile=sys.argv[2]), None
+            for _ in range(2):
+                plain = socket.create_connection(('127.0.0.1', int(sys.argv[1])))
+                tls = context.wrap_socket(plain, server_hostname='127.0.0.1', session=session)
+                tls.sendall(b'GET /version HTTP/1.1\r\nHost: localhost\r\n\r\n')
+                tls.recv(1)
+                session = tls.session
+            print(tls.session_reused)
+            """;
+        int[] ports = ServerProcess.FreePorts(2);
+        using var server = new ServerProcess(
+            "alone", ports[0], ports[1], "start", $"--data-dir={cluster.Cert("server")}.data",
+            $"--listen-client-urls=https://127.0.0.1:{ports[0]}", $"--listen-peer-urls=http://127.0.0.1:{ports[1]}",
+            $"--cert-file={cluster.Cert("server")}", $"--key-file={cluster.Key("server")}");
+        ServerProcess.StartAll([server]);
+        Assert.Equal(
+            "True\n", Tool.Run(Tool.Find("python3"), ["-c", Twice, $"{ports[0]}", cluster.Cert("ca")]).Succeeded());
+    }
+
+    [Fact]
     public void Python_etcd3_works_over_mutual_tls()
     {
         string python = Tool.FindPythonWithEtcd3();

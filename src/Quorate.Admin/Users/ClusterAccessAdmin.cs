@@ -5,7 +5,6 @@ using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.Rpc;
-using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
@@ -14,7 +13,8 @@ namespace Quorate.Admin;
 /// <summary>Locks the cluster, and manages the rights of its roles in keyspaces (accesspb.Access).</summary>
 /// <param name="served">The keyspace that is called. It must be the default one, except to set its trust.</param>
 /// <param name="users">Replicates the changes.</param>
-internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users)
+/// <param name="survey">Asks the members; null if there is no way to.</param>
+internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users, ExposureSurvey? survey)
 {
     /// <summary>The prefix of a request that revokes an exact grant. No grant can have it.</summary>
     public const string NoPrefix = " ";
@@ -176,13 +176,12 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users)
         return result;
     }
 
+    // A member that is paused or cut off still seems connected for a while, so each must answer.
     private async ValueTask AddAbsentMembersAsync(AccessResponse response, CancellationToken stop)
     {
-        ReadResult read = await _node.ReadAsync(_node.ClusterShard, ReadLevel.Local, stop).ConfigureAwait(false);
-        using IReadView? view = read.View;
-        if (view is null) { return; }
-        response.AbsentMembers.AddRange(MemberQueries.All(view)
-            .Where(member => member.Name.Length > 0 && !_node.IsConnectedTo(new NodeId(member.Id)))
+        SurveyedMember[] members = survey is null ? [] : await survey.RunAsync(stop).ConfigureAwait(false);
+        response.AbsentMembers.AddRange(members
+            .Where(static member => member is { Name.Length: > 0, Report: null, IsTooOld: false })
             .Select(static member => member.Name));
     }
 

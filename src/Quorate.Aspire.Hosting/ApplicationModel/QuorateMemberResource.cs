@@ -60,23 +60,26 @@ public sealed class QuorateMemberResource : ExecutableResource
             : 0;
     }
 
-    /// <summary>Whether this member leads the default keyspace. Its metrics need a login only under the lock.</summary>
+    /// <summary>Whether this member leads the default keyspace. Earlier releases say so only in metrics.</summary>
     internal async Task<bool> IsLeaderAsync(CancellationToken cancellationToken) =>
         await AskAsync(HttpMethod.Get, "/metrics", cancellationToken).ConfigureAwait(false) is { } metrics
-        && metrics.Contains("\netcd_server_is_leader 1\n", StringComparison.Ordinal);
+            ? metrics.Contains("\netcd_server_is_leader 1\n", StringComparison.Ordinal)
+            : await AskAsync(HttpMethod.Get, "/health?serializable=true", cancellationToken, "Quorate-Leader")
+                .ConfigureAwait(false) is not null;
 
     private string Address(string endpoint) => $"127.0.0.1:{this.GetEndpoint(endpoint).Port}";
 
     private string Url(string endpoint) => $"http://{Address(endpoint)}";
 
-    private async Task<string?> AskAsync(HttpMethod method, string path, CancellationToken cancellationToken)
+    private async Task<string?> AskAsync(
+        HttpMethod method, string path, CancellationToken cancellationToken, string? neededHeader = null)
     {
         if (!this.GetEndpoint("etcd").IsAllocated) { return null; }
         try
         {
             using var request = new HttpRequestMessage(method, Url("etcd") + path);
             using HttpResponseMessage response = await Http.SendAsync(request, cancellationToken).ConfigureAwait(false);
-            return response.IsSuccessStatusCode
+            return (neededHeader is null ? response.IsSuccessStatusCode : response.Headers.Contains(neededHeader))
                 ? await response.Content.ReadAsStringAsync(cancellationToken).ConfigureAwait(false)
                 : null;
         }

@@ -1,7 +1,7 @@
 namespace Quorate.Doors.Audit;
 
 /// <summary>What a door awaits before it reports the success of a change. The default needs no wait.</summary>
-/// <param name="stored">Becomes true once this line and all earlier ones are on the disk, or false at a failure.</param>
+/// <param name="stored">True once this line and all earlier ones are on the disk, or false at a failure.</param>
 /// <param name="clock">Limits the wait.</param>
 internal readonly struct AuditReceipt(Task<bool>? stored, TimeProvider? clock)
 {

@@ -9,7 +9,7 @@ namespace Quorate.Doors.Audit;
 /// <param name="flush">True if they must be on the disk before it returns.</param>
 internal delegate void AppendLines(ReadOnlySpan<byte> lines, bool flush);
 
-/// <summary>Passes lines to the destination in batches, and keeps them while it is slow or fails. Thread-safe.</summary>
+/// <summary>Passes lines to the destination in batches, and keeps them while it fails. Thread-safe.</summary>
 internal sealed class AuditWriter
 {
     /// <summary>The size of the lines that may wait.</summary>

@@ -51,7 +51,11 @@ internal sealed class TlsLayer
     {
         bool isHttp = protocols.Contains(SslApplicationProtocol.Http11);
         endpoint.Use(next => connection => ServeAsync(connection, port, isHttp, next));
-        endpoint.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = _ => new(Accept(protocols)), HandshakeTimeout = _timeout });
+        endpoint.UseHttps(new TlsHandshakeCallbackOptions
+        {
+            OnConnection = context => new(Accept(protocols, context.ClientHelloInfo.SslProtocols)),
+            HandshakeTimeout = _timeout,
+        });
         endpoint.Use(next => connection => Encrypted(connection, next));
     }
 
@@ -101,12 +105,20 @@ internal sealed class TlsLayer
         }
     }
 
-    private SslServerAuthenticationOptions Accept(ImmutableArray<SslApplicationProtocol> protocols)
+    private SslServerAuthenticationOptions Accept(
+        ImmutableArray<SslApplicationProtocol> protocols, SslProtocols offered)
     {
         TlsHandshake? handshake = TlsHandshake.Current;
         SslServerAuthenticationOptions options =
             _keeper.ForServer(objection => handshake?.Refused(objection), chain => handshake?.Chain = chain);
         options.ApplicationProtocols = [.. protocols]; // Never null: Kestrel would offer HTTP.
+
+        // With a list of suites, .NET resumes no session. The list only restricts TLS 1.2.
+        if ((options.EnabledSslProtocols & offered & SslProtocols.Tls13) is var newest and not 0 && Platform.IsLinux)
+        {
+            (options.EnabledSslProtocols, options.CipherSuitesPolicy) = (newest, null);
+        }
+
         return options;
     }
 

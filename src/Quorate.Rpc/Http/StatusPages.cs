@@ -109,6 +109,9 @@ internal sealed class StatusPages
     // deaf to an alarm.
     private async Task Health(HttpContext context)
     {
+        // Aspire has no login, and finds the leader by this header.
+        bool leads = _service.Served.Node.StatusOf(_service.Shard)?.Leader == _service.Served.Node.Node;
+        if (leads) { context.Response.Headers["Quorate-Leader"] = "true"; }
         bool isLocal = context.Request.Query["serializable"] == "true";
         Microsoft.Extensions.Primitives.StringValues excluded = context.Request.Query["exclude"];
         string? reason = await _service.Health(isLocal, excluded, context.RequestAborted);

@@ -30,7 +30,11 @@ internal readonly struct AuditedCall(
         try { result = await serving.ConfigureAwait(false); }
         finally { line = End(request, result.Error); }
         if (onlyReads || result.Error is not null || await line.WaitAsync().ConfigureAwait(false)) { return result; }
-        result.Parts?.Dispose();
+        if (result.Parts is { } parts)
+        {
+            await parts.Messages.AnyAsync().ConfigureAwait(false); // Only an enumeration returns their memory.
+        }
+
         return new RpcError(GrpcStatus.ResourceExhausted, AuditReceipt.Failure); // Clients do not retry this status.
     }
 

@@ -19,9 +19,11 @@ internal static class AuditedParts
         AuditReceipt lines = default;
         foreach (RequestedPart part in request.Parts)
         {
-            if (Describe(planning, "transaction", AuditClass.Write, part, call, status) is not { } audited) { continue; }
+            AuditEvent? audited = Describe(planning, "transaction", AuditClass.Write, part, call, status);
+            if (audited is null) { continue; }
             string user = await planning.UserOfAsync(part).ConfigureAwait(false);
-            lines = lines.And(planning.Log.Write(audited with { User = user, Details = [.. DetailsOf(planning, part)] }));
+            lines = lines.And(
+                planning.Log.Write(audited with { User = user, Details = [.. DetailsOf(planning, part)] }));
         }
 
         return status is not < 400 || await lines.WaitAsync().ConfigureAwait(false);

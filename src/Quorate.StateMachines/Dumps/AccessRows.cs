@@ -57,7 +57,8 @@ public class AccessRows
         AuthQueries.User(view, KvUser.Root) is { PasswordRevision: FirstChange } root ? IdOf(root) : 0;
 
     /// <summary>Returns the <see cref="RootOf"/> of a keyspace, or 0 if it has no root.</summary>
-    public static ulong CurrentRoot(IStoreReader view) => AuthQueries.User(view, KvUser.Root) is { } root ? IdOf(root) : 0;
+    public static ulong CurrentRoot(IStoreReader view) =>
+        AuthQueries.User(view, KvUser.Root) is { } root ? IdOf(root) : 0;
 
     /// <summary>The feature level that a well-formed row of the shared users needs.</summary>
     public static int LevelOf(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>

@@ -192,9 +192,11 @@ public sealed class IndirectRightsTests
         _users.Grant("ann", Own, Foreign);
         Do("ann", static to => to.Bind("foreign", "own", ""));
         _users.Grant("ann", Own);
-        Assert.Equal(Outcome.Rejected, _users.As("producer", static to => Publish(to, "foreign", "", "revoked")).Outcome);
+        Assert.Equal(
+            Outcome.Rejected, _users.As("producer", static to => Publish(to, "foreign", "", "revoked")).Outcome);
         _users.Grant("ann");
-        Assert.Equal(Outcome.Rejected, _users.As("producer", static to => Publish(to, "foreign", "", "deleted")).Outcome);
+        Assert.Equal(
+            Outcome.Rejected, _users.As("producer", static to => Publish(to, "foreign", "", "deleted")).Outcome);
         Do("boss", static to => to.Bind("foreign", "own", "another key"));
         Do("producer", static to => Publish(to, "foreign", "", "bound"));
         Assert.Equal(("bound", "revoked deleted bound"), (_queues.Ready("own"), _queues.Ready("other")));

@@ -19,8 +19,6 @@ public sealed class ManualCoverageTests
         ("deploy.md", "Run as a drop-in replacement for etcd", 1, "It listens on etcd's fixed ports."),
         ("disaster-recovery.md", "Clones, outdated copies and second clusters", 1,
             "It gives up writes on purpose. IdentityInDoubtTests runs the command."),
-        ("exposure.md", "Scrape a locked cluster", 1, "It only grants a role, which RightsMatrixTests covers."),
-        ("exposure.md", "Secure change topics", 1, "It only grants rights, which ChangeRightsTests covers."),
         ("install.md", "Install the .NET tool", 1, "It installs a global tool. InstallTests covers the package."),
         ("install.md", "Build all release files", 1, "It builds the product, and touches no cluster."),
         ("kubernetes.md", "Install the chart", 1, Chart),

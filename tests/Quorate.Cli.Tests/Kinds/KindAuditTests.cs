@@ -173,7 +173,8 @@ public sealed class KindAuditTests
         byte[] rule =
         [
             .. "<NotificationConfiguration><QueueConfiguration><Event>s3:ObjectCreated:*</Event>"u8,
-            .. "<Queue>arn:aws:sqs:us-east-1:000000000000:list</Queue></QueueConfiguration></NotificationConfiguration>"u8,
+            .. "<Queue>arn:aws:sqs:us-east-1:000000000000:list</Queue>"u8,
+            .. "</QueueConfiguration></NotificationConfiguration>"u8,
         ];
         Assert.Equal(400, (await s3.InsistAsync("PUT /list?notification", rule)).Status);
         using var http = new HttpClient();
@@ -186,7 +187,8 @@ public sealed class KindAuditTests
         Line[] lines = await StopAsync(rights.Cluster, "a");
         Expect(lines, "dashboard-request denied path=/api/state", "metrics denied ");
         Expect(
-            [.. lines.Where(line => line.User == owner.Name)], "put-bucket-notification-configuration denied bucket=list");
+            [.. lines.Where(line => line.User == owner.Name)],
+            "put-bucket-notification-configuration denied bucket=list");
         Assert.All(Kinds, kind =>
         {
             Line[] denied = [.. lines.Where(line => line.Keyspace == kind.Name && line.Outcome == "denied")];
@@ -256,7 +258,8 @@ public sealed class KindAuditTests
         }
     }
 
-    private static async Task<int> CommitAsync(KindCluster cluster, string member, KindSample kind, string? token = null)
+    private static async Task<int> CommitAsync(
+        KindCluster cluster, string member, KindSample kind, string? token = null)
     {
         using var http = new HttpClient();
         http.DefaultRequestHeaders.Authorization = token is null ? null : new("Bearer", token);

@@ -9,7 +9,7 @@ public sealed class SecurityRoutines : Routine
     [Follows("users.md", "Lock the cluster", "Grant rights in keyspaces", "Review the users of single keyspaces")]
     [Follows("users.md", "Allow a public bucket", "Reset a lost root password", "Access keys")]
     [Follows("users.md", "Change or rotate a password")]
-    [Follows("exposure.md", "Find open ports and keyspaces")]
+    [Follows("exposure.md", "Find open ports and keyspaces", "Scrape a locked cluster", "Secure change topics")]
     public async Task A_cluster_is_locked_and_unlocked()
     {
         OpenUsualPorts();
@@ -26,6 +26,15 @@ public sealed class SecurityRoutines : Routine
         Terminal.Placeholders["24h --user alice"] = "24h --user alice:previous";
         Shows("only its newest password", Follow("Change or rotate a password"));
         Shows("peer port", Follow("Find open ports and keyspaces"));
+        Follow("Scrape a locked cluster");
+        Shows("has_leader", Type($"curl -sf -u prometheus:{Terminal.Password} http://127.0.0.1:2379/metrics"));
+        Type(
+            "quorate keyspace create shop --user root",
+            $"quorate keyspace update shop --changes on --user root --keyspace-user root:{Terminal.Password}",
+            "quorate kv put order paid --keyspace shop --user root", "quorate role create mailer --user root",
+            "quorate user grant-role alice mailer --user root");
+        Follow("Secure change topics");
+        Shows("paid", Type("quorate stream consume changes.shop --from-beginning --count 1 --user alice"));
 
         Type("echo forgotten | quorate user passwd root --user root");
         Follow("Reset a lost root password");

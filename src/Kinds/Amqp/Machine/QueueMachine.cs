@@ -58,7 +58,8 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     /// <inheritdoc/>
     public new void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
-        List<QueueRights>? before = PresumedAuthors.MayRevoke(command) ? PresumedAuthors.Candidates(_state, store) : null;
+        List<QueueRights>? before =
+            PresumedAuthors.MayRevoke(command) ? PresumedAuthors.Candidates(_state, store) : null;
         base.Apply(command, store, reply);
         if (before is not { Count: > 0 }) { return; }
         Begin(command, store, mayPublish: false);

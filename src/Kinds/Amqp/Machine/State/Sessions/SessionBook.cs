@@ -213,7 +213,8 @@ internal sealed class SessionBook
         bool survives =
             (consumer.Lease.IsLost || _state.IsInterrupted) && queue.Definition.Traits.HasFlag(Traits.Durable);
         if (queue.Consumers.Count > 0) { _state.Dispatcher.Mark(queue); }
-        else if (queue.Definition.Traits.HasFlag(Traits.AutoDelete) && !survives && !_state.DeadLetters.ArePaused(queue))
+        else if (queue.Definition.Traits.HasFlag(Traits.AutoDelete) && !survives
+            && !_state.DeadLetters.ArePaused(queue))
         {
             _state.Topology.Delete(queue);
         }
