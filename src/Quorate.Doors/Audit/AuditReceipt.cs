@@ -22,9 +22,9 @@ internal readonly struct AuditReceipt(Task<bool>? stored, TimeProvider? clock)
     public AuditReceipt And(AuditReceipt later) => !later.IsDue || (IsDue && clock is null) ? this : later;
 
     /// <summary>Returns false if the line is not stored. The client must then see no success.</summary>
-    public ValueTask<bool> WaitAsync() => stored is null || clock is null ? new(!IsDue) : WaitAsync(stored, clock);
+    public ValueTask<bool> WaitAsync() => stored is null || clock is null ? new(!IsDue) : LimitAsync(stored, clock);
 
-    private static async ValueTask<bool> WaitAsync(Task<bool> line, TimeProvider time)
+    private static async ValueTask<bool> LimitAsync(Task<bool> line, TimeProvider time)
     {
         try { return await line.WaitAsync(Timeout, time).ConfigureAwait(false); }
         catch (TimeoutException) { return false; }

@@ -110,7 +110,7 @@ internal sealed class StatusPages
     private async Task Health(HttpContext context)
     {
         // Aspire has no login, and finds the leader by this header.
-        bool leads = _service.Served.Node.StatusOf(_service.Shard)?.Leader == _service.Served.Node.Node;
+        bool leads = _service.Served.Node.StatusOf(_service.Shard)?.LeaderNode == _service.Served.Node.Node;
         if (leads) { context.Response.Headers["Quorate-Leader"] = "true"; }
         bool isLocal = context.Request.Query["serializable"] == "true";
         Microsoft.Extensions.Primitives.StringValues excluded = context.Request.Query["exclude"];
