@@ -92,7 +92,7 @@ public sealed class KindAuditTests
         Directory.Delete(cluster.PathOf(Log));
         await ForAllAsync(static async (kind, client) =>
             Assert.Equal([Answer.Done], await Ledger.SendAsync(kind, client, Value)));
-        Expect(Read(cluster), "role-add ok name=app");
+        Expect(Read(cluster), "role-add ok role=app");
 
         Task ForAllAsync(Func<KindSample, KindConnection, Task> run) => Task.WhenAll(Kinds.Select(async kind =>
         {

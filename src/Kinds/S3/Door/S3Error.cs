@@ -24,7 +24,7 @@ internal sealed record S3Error(string Code, int Status, string Message)
     public static readonly S3Error InsufficientStorage = Of(507, "A disk is full. Delete objects or add space.");
     public static readonly S3Error InternalError = Of(500, "The request failed. It may or may not have taken effect.");
     public static readonly S3Error InvalidAccessKeyId =
-        Of(403, "The access key does not exist, or its user was deleted or has a new password.");
+        Of(403, "The access key does not exist or has expired, or its user has no access.");
     public static readonly S3Error InvalidArgument = Of(400, "An argument is not valid.");
     public static readonly S3Error InvalidBucketName = Of(400, "The bucket name is not valid.");
     public static readonly S3Error InvalidBucketState = Of(409, "The state of the bucket does not allow this request.");

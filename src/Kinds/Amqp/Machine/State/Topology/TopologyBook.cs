@@ -43,7 +43,7 @@ internal sealed class TopologyBook
 
     public IEnumerable<LiveQueue> Queues => _byId.Values.OfType<LiveQueue>();
 
-    public IEnumerable<Exchange> Exchanges => _byId.Values.OfType<Exchange>();
+    public IEnumerable<Exchange> Exchanges => _hosts.Values.SelectMany(static host => host.Exchanges.Values);
 
     public VirtualHost? Host(string name) => _hosts.GetValueOrDefault(name);
 
