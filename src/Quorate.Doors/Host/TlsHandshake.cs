@@ -19,6 +19,9 @@ internal sealed class TlsHandshake
     /// <summary>The client's chain, if there is a revocation list.</summary>
     public RemoteChain? Chain { get; set; }
 
+    /// <summary>True if the client is known to offer TLS 1.3.</summary>
+    public bool OffersTls13 { get; set; }
+
     /// <summary>Why it failed.</summary>
     public TlsObjection Reason { get; private set; } =
         new("tls-handshake", "the client disconnected or did not complete the handshake in time");

@@ -51,17 +51,13 @@ internal sealed class TlsLayer
     {
         bool isHttp = protocols.Contains(SslApplicationProtocol.Http11);
         endpoint.Use(next => connection => ServeAsync(connection, port, isHttp, next));
-        endpoint.UseHttps(new TlsHandshakeCallbackOptions
-        {
-            OnConnection = context => new(Accept(protocols, context.ClientHelloInfo.SslProtocols)),
-            HandshakeTimeout = _timeout,
-        });
+        endpoint.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = _ => new(Accept(protocols)), HandshakeTimeout = _timeout });
         endpoint.Use(next => connection => Encrypted(connection, next));
     }
 
     private async Task ServeAsync(ConnectionContext connection, DoorPort port, bool isHttp, ConnectionDelegate next)
     {
-        if (await FirstByte(connection) is not { } first) { return; }
+        if (await FirstByte(connection) is not var (first, offersTls13)) { return; }
         if (first != HandshakeRecord)
         {
             Report(connection, new TlsObjection(
@@ -72,6 +68,7 @@ internal sealed class TlsLayer
         }
 
         TlsHandshake handshake = TlsHandshake.Begin();
+        handshake.OffersTls13 = offersTls13;
         try
         {
             await next(connection);
@@ -86,7 +83,7 @@ internal sealed class TlsLayer
     }
 
     // Null: nothing came.
-    private async ValueTask<byte?> FirstByte(ConnectionContext connection)
+    private async ValueTask<(byte Value, bool OffersTls13)?> FirstByte(ConnectionContext connection)
     {
         PipeReader input = connection.Transport.Input;
         CancellationToken stops =
@@ -95,7 +92,8 @@ internal sealed class TlsLayer
         try
         {
             ReadResult read = await input.ReadAsync(patience.Token);
-            byte? first = read.Buffer.IsEmpty ? null : read.Buffer.FirstSpan[0];
+            (byte, bool)? first =
+                read.Buffer.IsEmpty ? null : (read.Buffer.FirstSpan[0], TlsHello.OffersTls13(read.Buffer));
             input.AdvanceTo(read.Buffer.Start);
             return first;
         }
@@ -105,8 +103,7 @@ internal sealed class TlsLayer
         }
     }
 
-    private SslServerAuthenticationOptions Accept(
-        ImmutableArray<SslApplicationProtocol> protocols, SslProtocols offered)
+    private SslServerAuthenticationOptions Accept(ImmutableArray<SslApplicationProtocol> protocols)
     {
         TlsHandshake? handshake = TlsHandshake.Current;
         SslServerAuthenticationOptions options =
@@ -114,7 +111,8 @@ internal sealed class TlsLayer
         options.ApplicationProtocols = [.. protocols]; // Never null: Kestrel would offer HTTP.
 
         // With a list of suites, .NET resumes no session. The list only restricts TLS 1.2.
-        if ((options.EnabledSslProtocols & offered & SslProtocols.Tls13) is var newest and not 0 && Platform.IsLinux)
+        SslProtocols newest = options.EnabledSslProtocols & SslProtocols.Tls13;
+        if (handshake is { OffersTls13: true } && newest != 0 && options.AllowTlsResume && Platform.IsLinux)
         {
             (options.EnabledSslProtocols, options.CipherSuitesPolicy) = (newest, null);
         }
