@@ -178,6 +178,9 @@ public sealed class TopicTests : IDisposable
         TestUsers.AssertRefused(users.As("reader", Publish));
         users.As("reader", static to => to.Subscribe("news", "own", default));
         users.As("writer", Publish);
+        users.Grant("boss", new KeyspaceGrant("amqp", KeyspaceRight.Admin, ""));
+        users.As("boss", static to => to.DeclareQueue("other", Traits.Durable));
+        Assert.Equal("", users.As("boss", static to => to.Subscribe("news", "other", default)).Text);
         users.Grant("reader", own);
         Assert.Contains("is paused", users.As("writer", Publish).Text, StringComparison.Ordinal);
         Assert.Equal(1, Queues.Counts("own").Ready);

@@ -80,8 +80,7 @@ internal sealed class FanOut(QueueState state, Exchange exchange, TopicMessage m
             if (Plan(binding, paused) is { } refusal) { return refusal; }
         }
 
-        // This is the rule of Router.IsBlocked.
-        return !paused.Exists(route => Copies == 0 || route.Verdict.HasReaders) ? null : SqsFault.InvalidState.Because(
+        return paused.Count == 0 ? null : SqsFault.InvalidState.Because(
             "A subscription is paused, because its author has lost a right. Subscribe again as an entitled user, or "
             + "unsubscribe.");
     }
