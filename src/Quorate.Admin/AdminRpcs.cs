@@ -49,6 +49,8 @@ internal static class AdminRpcs
             static (s, r, c) => s.Placement.Move(r, c)),
         Unary("/placementpb.Placements/Switch", "/v3/placement/switch", RpcAccess.Root, SwitchRequest.Parser,
             static (s, r, c) => s.Placement.Switch(r, c)),
+        Unary("/resetpb.Cluster/Reset", "/v3/cluster/reset", RpcAccess.Root, ClusterResetRequest.Parser,
+            static (s, _, c) => s.Resets.Run(c)),
         Unary("/recoverypb.Recovery/Plan", "/v3/recovery/plan", RpcAccess.Root, RecoveryPlanRequest.Parser,
             static (s, r, c) => s.Recovery.Plan(r, c)) with { NeedsNoQuorum = true, OnlyReads = true },
         Unary("/recoverypb.Recovery/Step", "/v3/recovery/step", RpcAccess.Root, RecoveryStepRequest.Parser,

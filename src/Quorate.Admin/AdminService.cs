@@ -43,6 +43,7 @@ internal sealed class AdminService : IAdminService
         Limits = new LimitAdmin(served, records);
         var deletion = new KeyspaceDeletion(served, records, Transactions);
         Keyspaces = new KeyspaceAdmin(served, records, Placement, Sites, spreader, Restores, deletion, Limits);
+        Resets = new ResetAdmin(served, records, Keyspaces, spreader);
         Listing = new KeyspaceListing(served, records);
         Kind = new KindAdmin(served, _keys);
         Seeds = new SeedAdmin(served, host);
@@ -80,6 +81,9 @@ internal sealed class AdminService : IAdminService
 
     /// <summary>Restores keyspaces into the running cluster.</summary>
     public RestoreAdmin Restores { get; }
+
+    /// <summary>Resets a test cluster. Only that of the default keyspace is used.</summary>
+    public ResetAdmin Resets { get; }
 
     /// <summary>Lists the keyspaces.</summary>
     public KeyspaceListing Listing { get; }
@@ -159,6 +163,7 @@ internal sealed class AdminService : IAdminService
     public ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
     {
         INodeClient node = _served.Node;
+        if (ResetCalls.IsQuestion(question.Span)) { return Resets.AnswerAsync(shard, question, stop); }
         if (SafetyQuestion.IsQuestion(shard, question.Span)) { return SafetyQuestion.AnswerAsync(_served.Member); }
         return shard == ShardRequest.NoShard && RecoveryDriver.Of(node) is { } recovery ? recovery.AnswerAsync(question)
             : RestoreSender.IsQuestion(question.Span) ? RestoreSender.AnswerAsync(node, shard, question, stop)

@@ -96,6 +96,12 @@ internal sealed partial class ClusterMonitor(QuorateResource cluster) : IHealthC
         return CommandResults.Success($"Killed {leader.Name}. It rejoins the cluster when it is started again.");
     }
 
+    public async Task<ExecuteCommandResult> ResetAsync(ExecuteCommandContext context)
+    {
+        await cluster.ResetAsync(rootPassword: null, context.CancellationToken).ConfigureAwait(false);
+        return CommandResults.Success();
+    }
+
     private static UrlSnapshot ConsoleLink(QuorateMemberResource member) =>
         new("console", member.ConsoleUrl, IsInternal: false) { DisplayProperties = new("Console") };
 

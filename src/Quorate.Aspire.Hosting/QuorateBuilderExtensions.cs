@@ -43,6 +43,12 @@ public static class QuorateBuilderExtensions
                 IconName = "Flash",
                 IsHighlighted = true,
             })
+            .WithCommand(QuorateResource.ResetCommand, "Reset", monitor.ResetAsync, new()
+            {
+                Description = "Deletes all data, and applies the seed again.",
+                ConfirmationMessage = "Delete all data of this cluster?",
+                IconName = "ArrowReset",
+            })
             .OnInitializeResource((_, start, stop) =>
             {
                 // The container disposes only of services that it has resolved.

@@ -186,8 +186,11 @@ public interface INodeClient
     /// <summary>The id of this member's current master key; null if it does not encrypt at rest.</summary>
     string? MasterKeyId => null;
 
-    /// <summary>True if all members encrypt at rest, and all future members must.</summary>
-    bool RequiresEncryption => PlacementMap?.Encryption.IsRequired == true;
+    /// <summary>True for a member of <c>dev</c> that encrypts its files with a key that is no secret.</summary>
+    bool HasThrowawayKey => false;
+
+    /// <summary>True if doors serve SSE: all present and future members encrypt, or this is <c>dev</c>.</summary>
+    bool RequiresEncryption => HasThrowawayKey || PlacementMap?.Encryption.IsRequired == true;
 
     /// <summary>True if any member encrypts at rest. This member can read that data even if it has no key.</summary>
     bool HasEncryptedData =>

@@ -27,6 +27,9 @@ public sealed record NodeSurroundings
 
     /// <summary>The clock of all timers. It is also the default of <see cref="Clock"/>.</summary>
     public MemberClock Time { get; init; } = MemberClock.Real;
+
+    /// <summary>True for the members of <c>dev</c>. See <see cref="KeysFile.CreateThrowaway"/>.</summary>
+    public bool UsesThrowawayKey { get; init; }
 }
 
 /// <summary>
@@ -111,7 +114,10 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
 
     private IFileSystem Unlock(IFileSystem files)
     {
-        if (KeysFile.Open(files, _options.EncryptionKeys) is not { } keys) { return files; }
+        DataKeys? keys = KeysFile.Open(files, _options.EncryptionKeys)
+            ?? (_surroundings.UsesThrowawayKey ? KeysFile.CreateThrowaway(files) : null);
+        HasThrowawayKey = _surroundings.UsesThrowawayKey && keys is { IsThrowaway: true };
+        if (keys is null or { IsThrowaway: true }) { return keys?.Unlock(files) ?? files; }
         var master = new LogField("master-key", _options.EncryptionKeys!.Current.ToString());
         _log.Write(LogSeverity.Info, "encryption-at-rest", master);
         if (keys.ReplacedMaster is { } old)
@@ -374,6 +380,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
 
     /// <inheritdoc/>
     public string? MasterKeyId => _options.EncryptionKeys?.Current.ToString();
+
+    /// <inheritdoc/>
+    public bool HasThrowawayKey { get; private set; }
 
     /// <inheritdoc/>
     public bool AllowsUnencryptedSnapshots => _options.AllowsUnencryptedSnapshots;

@@ -64,6 +64,14 @@ internal sealed class NodeLinks(NodePlace[] places)
         }
     }
 
+    private async ValueTask PassAsync(int from, int to, Socket socket, CancellationToken stop)
+    {
+        while (Volatile.Read(ref _isCut[from, to]) && !socket.SafeHandle.IsClosed)
+        {
+            await Task.Delay(LookEvery, stop).ConfigureAwait(false);
+        }
+    }
+
     private sealed class HeldStream(NodeLinks links, Socket socket, Stream inner, int caller, int called)
         : SequentialStream
     {
@@ -89,6 +97,22 @@ internal sealed class NodeLinks(NodePlace[] places)
         public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
 
         public override void Flush() => inner.Flush();
+
+        // Calls between members use these. The base class would let a write wait until a pending read has ended.
+        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken)
+        {
+            int count = await inner.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+            await links.PassAsync(called, caller, socket, cancellationToken).ConfigureAwait(false);
+            return count;
+        }
+
+        public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken)
+        {
+            await links.PassAsync(caller, called, socket, cancellationToken).ConfigureAwait(false);
+            await inner.WriteAsync(buffer, cancellationToken).ConfigureAwait(false);
+        }
+
+        public override Task FlushAsync(CancellationToken cancellationToken) => inner.FlushAsync(cancellationToken);
 
         protected override void Dispose(bool disposing)
         {

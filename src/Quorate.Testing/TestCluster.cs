@@ -261,6 +261,23 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
+    /// <summary>
+    /// Deletes all data, and the users, keyspaces and definitions that were added since the start. It then applies the
+    /// seed again. Clients stay connected. Faults are not healed, and the time does not go back.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The reset is incomplete. The message has the reason.</exception>
+    /// <exception cref="TimeoutException">
+    /// There was no leader for two minutes. The message contains the nodes' logs.
+    /// </exception>
+    public async Task ResetAsync(CancellationToken cancellationToken = default)
+    {
+        TestNode leader = _nodes[await WaitForLeaderAsync(cancellationToken).ConfigureAwait(false)];
+        await UntilAsync(() => leader.Ready.IsCompleted, "a ready leader", cancellationToken).ConfigureAwait(false);
+        string? problem = await leader.Reset(cancellationToken).ConfigureAwait(false);
+        cancellationToken.ThrowIfCancellationRequested();
+        if (problem is not null) { throw new InvalidOperationException(problem); }
+    }
+
     /// <summary>Stops all nodes immediately and deletes their data. It is safe to call more than once.</summary>
     public ValueTask DisposeAsync() => new(_end.Value);
 
@@ -321,6 +338,7 @@ public sealed class TestCluster : IAsyncDisposable
                 .. _places.Select(static place => NodePlace.Url(place.Peers)).Select((url, i) => new InitialMember(NameOf(i), url, ClusterIdentity.MemberId([url.Text], Token))),
             ],
             Token = Token,
+            AllowReset = true,
             HeartbeatMilliseconds = election / 6,
             ElectionMilliseconds = election,
 

@@ -47,6 +47,9 @@ internal sealed class TestNode(ServerSettings settings, IReadOnlyList<DoorPlace>
     /// <summary>True if it has stopped by itself, as it does if the cluster refuses its seed.</summary>
     public bool HasEnded => _run is { IsCompleted: true };
 
+    /// <summary>Resets the cluster, and returns an error or null. It is set before the node is ready.</summary>
+    public Func<CancellationToken, Task<string?>> Reset { get; private set; } = null!;
+
     /// <summary>Starts it. Ends when clients can connect.</summary>
     /// <exception cref="InvalidOperationException">It runs already, or ended at once; its log says why.</exception>
     public async Task StartAsync()
@@ -66,6 +69,7 @@ internal sealed class TestNode(ServerSettings settings, IReadOnlyList<DoorPlace>
             Links = links,
             IsGuest = true,
             Listening = listening.SetResult,
+            Resettable = reset => Reset = reset,
             Ready = ready.SetResult,
         };
         Task<ExitCode> run = _run = Task.Run(() => ServerHost.RunAsync(settings, log, stop.Token, surroundings));

@@ -100,6 +100,7 @@ internal static class CommandLine
         ]);
         root.Add("Test and benchmark",
         [
+            ResetVerb.Create(),
             BenchCommand.Create(),
             SimCommand.Create(),
             CheckCommand.Create(),

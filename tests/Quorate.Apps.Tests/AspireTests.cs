@@ -188,6 +188,10 @@ public sealed class AspireTests : IDisposable
         await app.ResourceNotifications.WaitForResourceAsync("db", KnownResourceStates.TerminalStates, Stop);
         await AssertRunsAsync(app, "db-1", KnownResourceCommands.StartCommand);
         await app.ResourceNotifications.WaitForResourceHealthyAsync("db", WaitBehavior.WaitOnResourceUnavailable, Stop);
+
+        await Assert.ThrowsAsync<HttpRequestException>(() => db.Resource.ResetAsync(rootPassword: null, Stop));
+        await db.Resource.ResetAsync("secret", Stop);
+        await AssertRunsAsync(app, "db", QuorateResource.ResetCommand); // The first reset has removed the user.
         await app.StopAsync(Stop);
     }
 

@@ -86,6 +86,7 @@ public class EtcdAuthTests
         ["Placements/SetMode"] = "denied",
         ["Placements/Move"] = "denied",
         ["Placements/Switch"] = "denied",
+        ["Cluster/Reset"] = "denied",
         ["Recovery/Plan"] = "denied",
         ["Recovery/Step"] = "denied",
         ["Maintenance/Status"] = "user",

@@ -38,7 +38,7 @@ public sealed class QuorateMemberResource : ExecutableResource
         "--dynamodb-listen", Address("dynamodb"),
         "--amqp-listen", Address("amqp"),
         "--aws-listen", Address("aws"),
-        "--listen-admin-urls", Url("console"), "--admin-actions",
+        "--listen-admin-urls", Url("console"), "--admin-actions", "--allow-reset",
         "--listen-peer-urls", Url("peer"),
         "--initial-cluster",
         string.Join(',', _cluster.Members.Select(static one => $"{one.MemberName}={one.Url("peer")}")),
@@ -66,6 +66,29 @@ public sealed class QuorateMemberResource : ExecutableResource
             ? metrics.Contains("\netcd_server_is_leader 1\n", StringComparison.Ordinal)
             : await AskAsync(HttpMethod.Get, "/health?serializable=true", cancellationToken, "Quorate-Leader")
                 .ConfigureAwait(false) is not null;
+
+    internal async Task ResetAsync(string? rootPassword, CancellationToken cancellationToken)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        if (rootPassword is not null)
+        {
+            var login = new JsonObject { ["name"] = "root", ["password"] = rootPassword };
+            string answer = await PostAsync("/v3/auth/authenticate", login.ToJsonString()).ConfigureAwait(false);
+            string? token = (string?)JsonNode.Parse(answer)!["token"];
+            http.DefaultRequestHeaders.TryAddWithoutValidation("Authorization", token);
+        }
+
+        await PostAsync("/v3/cluster/reset", "").ConfigureAwait(false);
+
+        async Task<string> PostAsync(string path, string body)
+        {
+            using var content = new StringContent(body);
+            using HttpResponseMessage response =
+                await http.PostAsync(new Uri(Url("etcd") + path), content, cancellationToken).ConfigureAwait(false);
+            string text = await response.Content.ReadAsStringAsync(cancellationToken).ConfigureAwait(false);
+            return response.IsSuccessStatusCode ? text : throw new HttpRequestException($"The reset failed: {text}");
+        }
+    }
 
     private string Address(string endpoint) => $"127.0.0.1:{this.GetEndpoint(endpoint).Port}";
 

@@ -6,6 +6,9 @@ public sealed class QuorateResource : Resource, IResourceWithConnectionString
     /// <summary>The name of the command that kills the leader's process.</summary>
     public const string KillLeaderCommand = "kill-leader";
 
+    /// <summary>The name of the command that calls <see cref="ResetAsync"/>.</summary>
+    public const string ResetCommand = "reset";
+
     internal QuorateResource(string name)
         : base(name)
     {
@@ -41,6 +44,22 @@ public sealed class QuorateResource : Resource, IResourceWithConnectionString
         bool[] leads = await Task.WhenAll(Members.Select(member => member.IsLeaderAsync(cancellationToken)))
             .ConfigureAwait(false);
         return Members.Where(member => leads[member.Index]).ToArray() is [var leader] ? leader : null;
+    }
+
+    /// <summary>Deletes all data of a started cluster, and applies its seed again. Clients stay connected.</summary>
+    /// <param name="rootPassword">The password of the user root, if authentication is enabled.</param>
+    /// <param name="cancellationToken">Cancels the reset.</param>
+    /// <exception cref="HttpRequestException">No member is ready, or the reset has failed.</exception>
+    public async Task ResetAsync(string? rootPassword = null, CancellationToken cancellationToken = default)
+    {
+        foreach (QuorateMemberResource member in Members)
+        {
+            if (!await member.IsReadyAsync(cancellationToken).ConfigureAwait(false)) { continue; }
+            await member.ResetAsync(rootPassword, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
+        throw new HttpRequestException($"No member of '{Name}' is ready. Start its stopped members, and try again.");
     }
 
     internal ReferenceExpression AddressesOf(string protocol, bool hasScheme = true)

@@ -174,6 +174,10 @@ internal static class Rpcs
     public static Rpc<SwitchRequest, SwitchResponse> Switch { get; } =
         new("placementpb.Placements", "Switch", SwitchResponse.Parser);
 
+    /// <summary>Returns a test cluster to its seed.</summary>
+    public static Rpc<ClusterResetRequest, ClusterResetResponse> ClusterReset { get; } =
+        new("resetpb.Cluster", "Reset", ClusterResetResponse.Parser);
+
     /// <summary>Deletes a keyspace and all it holds.</summary>
     public static Rpc<KeyspaceDeleteRequest, KeyspaceResponse> KeyspaceDelete { get; } =
         new("keyspacepb.Keyspaces", "Delete", KeyspaceResponse.Parser);

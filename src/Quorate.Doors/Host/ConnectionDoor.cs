@@ -107,7 +107,8 @@ internal abstract class ConnectionDoor<T>(ConnectionDoorOptions options) : IMovi
     protected async Task AdvertiseAsync(T keyspace, TimeSpan interval, Func<ShardId, Task<bool>> tryPublish)
     {
         keyspace.AddressPublisher = tryPublish;
-        ShardId published = default;
+        const int QuickAttempts = 100;
+        (ShardId published, long attempts) = (default, 0);
         while (true)
         {
             if (keyspace.Exists && keyspace.Find() is { } shard && shard != published
@@ -117,6 +118,9 @@ internal abstract class ConnectionDoor<T>(ConnectionDoorOptions options) : IMovi
             }
 
             TimeSpan pause = published == default || !keyspace.Exists ? interval : TimeSpan.FromSeconds(1);
+
+            // A starting member is not ready without its address.
+            if (published == default && ++attempts <= QuickAttempts) { pause = TimeSpan.FromMilliseconds(10); }
             await Task.Delay(pause, keyspace.Node.Time.Upkeep, Stops).ConfigureAwait(false);
         }
     }

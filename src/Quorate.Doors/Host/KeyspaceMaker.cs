@@ -13,11 +13,15 @@ internal static class KeyspaceMaker
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
+    // A new cluster learns its feature level within moments, and readiness waits for these keyspaces.
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
+
     /// <summary>Makes each that is not there yet, as soon as all members know its kind. Another member may do the same meanwhile.</summary>
     public static async Task MakeAsync(
         INodeClient node, IReadOnlyList<string> names, MachineKind kind, TimeProvider time, INodeLog log,
         CancellationToken stop)
     {
+        long began = time.GetTimestamp();
         foreach (string name in names)
         {
             while (node.Keyspaces.FindAny(name) is null)
@@ -27,7 +31,8 @@ internal static class KeyspaceMaker
                 if (isMissing is false) { break; }
                 var create = new KvCommand.KeyspaceCreate(name, QuotaBytes: 0) { Machine = kind.Id };
                 if (isMissing is true) { await MemberCommands.ProposeAsync(node, create, stop).ConfigureAwait(false); }
-                await Task.Delay(Pause, time, stop).ConfigureAwait(false);
+                bool isEarly = isMissing is null && time.GetElapsedTime(began) < Readiness.LimitForAbsent;
+                await Task.Delay(isEarly ? FirstPause : Pause, time, stop).ConfigureAwait(false);
             }
 
             if (node.Keyspaces.FindAny(name) is not null) { continue; }

@@ -81,6 +81,9 @@ internal abstract class DoorKind
     /// <summary>A shell command that writes something through a local port. <c>dev</c> prints it.</summary>
     public abstract string Example(int port);
 
+    /// <summary>The variable that gives a test suite the address HOST:PORT. Default: null, it needs none.</summary>
+    public virtual (string Name, string Value)? VariableOf(string address) => null;
+
     /// <summary>
     /// A shell command that uses a TLS port as root, for <c>init</c>. It may read the variables of the command line,
     /// and must keep the password out of a program's arguments.

@@ -25,6 +25,9 @@ public sealed class DataKeys
     /// <summary>The master key that a rotation has just replaced; null if there was no rotation.</summary>
     public ulong? ReplacedMaster { get; internal init; }
 
+    /// <summary>True if the master key lies in the directory, which then counts as not encrypted.</summary>
+    public bool IsThrowaway { get; internal init; }
+
     /// <summary>The keys by their numbers. The last one encrypts.</summary>
     internal ImmutableArray<byte[]> All { get; }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Security.Cryptography;
+using System.Text;
 using Quorate.Core;
 using Quorate.Replication;
 
@@ -8,7 +9,7 @@ namespace Quorate.Node.Encryption;
 
 /// <summary>
 /// The file "keys" of an encrypted data directory. Its lines are the format, the id of the master key, and the data
-/// keys, which that master key has encrypted together.
+/// keys, which that master key has encrypted together. A throwaway master key is stored as a fourth line.
 /// </summary>
 public static class KeysFile
 {
@@ -23,7 +24,27 @@ public static class KeysFile
     /// <exception cref="WrongDataDirectoryException">The master key or the file does not fit.</exception>
     /// <exception cref="CorruptFileException">The file is damaged or missing.</exception>
     public static DataKeys? Read(IFileSystem directory, MasterKeys? masters) =>
-        NodeCore.IsEncrypted(directory) ? new(Unwrap(directory, masters, out _), RandomNumberGenerator.Fill) : null;
+        NodeCore.IsEncrypted(directory)
+            ? new(Unwrap(directory, masters, out _), RandomNumberGenerator.Fill)
+            {
+                IsThrowaway = ThrowawayIn(directory) is not null,
+            }
+            : null;
+
+    /// <summary>
+    /// Encrypts a new directory with a random key that lies beside the data, and so protects nothing. Returns null if
+    /// the directory has data.
+    /// </summary>
+    public static DataKeys? CreateThrowaway(IFileSystem directory)
+    {
+        if (!AesGcm.IsSupported || DirectoryAudit.HasData(directory)) { return null; }
+        var master = new MasterKey(RandomNumberGenerator.GetBytes(MasterKey.Length));
+        RandomBytes random = RandomNumberGenerator.Fill;
+        return new(AddKey(directory, master, [], random, Convert.ToBase64String(master.Bytes)), random)
+        {
+            IsThrowaway = true,
+        };
+    }
 
     /// <summary>The same as <see cref="Read"/>, but it also refuses a key for data that is not encrypted.</summary>
     /// <exception cref="WrongDataDirectoryException">A server must not start with these keys.</exception>
@@ -31,7 +52,7 @@ public static class KeysFile
     public static DataKeys? Check(IFileSystem directory, MasterKeys? masters)
     {
         DataKeys? keys = Read(directory, masters);
-        return keys is not null || masters is null || !DirectoryAudit.HasData(directory)
+        return keys is { IsThrowaway: false } || masters is null || !DirectoryAudit.HasData(directory)
             ? keys
             : throw new WrongDataDirectoryException(
                 "the data directory is not encrypted, and it cannot be encrypted in place. Nothing was changed. "
@@ -51,10 +72,10 @@ public static class KeysFile
     /// <exception cref="DiskException">The disk refused. The file is then the old one or the new one.</exception>
     public static DataKeys? Open(IFileSystem directory, MasterKeys? masters, RandomBytes? random = null)
     {
-        bool isNew = Check(directory, masters) is null;
-        if (masters is null) { return null; }
+        DataKeys? found = Check(directory, masters);
+        if (masters is null) { return found; }
         random ??= RandomNumberGenerator.Fill;
-        if (isNew)
+        if (found is null)
         {
             // An interrupted first start may have left the file. A file of another program must not be replaced.
             if (directory.Exists(Name)) { CheckedText.Read(directory, Name); }
@@ -75,7 +96,7 @@ public static class KeysFile
 
     // The file is durable before anything is encrypted with the added key.
     private static ImmutableArray<byte[]> AddKey(
-        IFileSystem directory, MasterKey master, ImmutableArray<byte[]> old, RandomBytes random)
+        IFileSystem directory, MasterKey master, ImmutableArray<byte[]> old, RandomBytes random, params string[] more)
     {
         byte[] added = new byte[DataKeys.KeyBytes];
         random(added);
@@ -86,7 +107,8 @@ public static class KeysFile
         random(nonce);
         using FileKey wrapper = DataKeys.Derive(master.Bytes, [], Role);
         wrapper.Encrypt(nonce, plain, [], stored);
-        CheckedText.Write(directory, Name, [Format, MasterKey.Format(master.Id), Convert.ToHexStringLower(stored)]);
+        CheckedText.Write(
+            directory, Name, [Format, MasterKey.Format(master.Id), Convert.ToHexStringLower(stored), .. more]);
         NewestKeyFile.Update(directory, keys);
         return keys;
     }
@@ -94,6 +116,7 @@ public static class KeysFile
     private static ImmutableArray<byte[]> Unwrap(IFileSystem directory, MasterKeys? masters, out ulong id)
     {
         byte[] stored = ReadStored(directory, out id);
+        masters = ThrowawayIn(directory) ?? masters;
         string needed = $"the data directory is encrypted with master key {MasterKey.Format(id)}";
         if (masters is null)
         {
@@ -117,6 +140,11 @@ public static class KeysFile
         return keys;
     }
 
+    private static MasterKeys? ThrowawayIn(IFileSystem directory) =>
+        CheckedText.Read(directory, Name) is [_, _, _, var key]
+            ? MasterKeys.Parse(Name, Encoding.ASCII.GetBytes(key))
+            : null;
+
     private static byte[] ReadStored(IFileSystem directory, out ulong master)
     {
         if (!directory.Exists(Name))
@@ -124,7 +152,7 @@ public static class KeysFile
             throw new CorruptFileException(Name, 0, "the file is missing, and the data cannot be decrypted without it");
         }
 
-        return CheckedText.Read(directory, Name) is [Format, var id, var hex]
+        return CheckedText.Read(directory, Name) is [Format, var id, var hex, ..]
             && ulong.TryParse(id, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out master)
             && hex.Length % (2 * DataKeys.KeyBytes) == 2 * FileKey.Overhead && hex.All(char.IsAsciiHexDigit)
                 ? Convert.FromHexString(hex)

@@ -45,6 +45,9 @@ internal readonly record struct RpcCall(
     /// <summary>It is the server's own doing, not a client's: it may do everything.</summary>
     public bool IsMember { get; init; }
 
+    /// <summary>True if a web page has sent it: browsers name the origin of every POST.</summary>
+    public bool IsFromPage { get; init; }
+
     /// <summary>The client's address, for the audit log; null if it is not known.</summary>
     public string? From { get; init; }
 

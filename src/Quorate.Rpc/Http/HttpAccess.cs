@@ -36,6 +36,14 @@ internal sealed class HttpAccess
         }
 
         string origin = context.Request.Headers.Origin.ToString();
+
+        // Over TLS a page could speak gRPC, if its preflight request succeeded.
+        if (origin.Length > 0 && context.Request.Path.StartsWithSegments("/resetpb.Cluster", StringComparison.Ordinal))
+        {
+            Refuse(response, StatusCodes.Status403Forbidden, "A web page cannot reset a cluster.\n");
+            return false;
+        }
+
         if (_origins.IsEmpty || _origins.Contains(origin) || _origins.Contains(WithAnyPort(origin)))
         {
             response.Headers.AccessControlAllowMethods = "POST, GET, OPTIONS, PUT, DELETE";

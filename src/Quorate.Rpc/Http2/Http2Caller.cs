@@ -235,7 +235,15 @@ internal sealed class Http2Caller : IAsyncDisposable
 
         TellTouched();
         await _context.Transport.Input.CompleteAsync().ConfigureAwait(false);
-        await _output.CompleteAsync().ConfigureAwait(false);
+        try
+        {
+            await _output.CompleteAsync().ConfigureAwait(false);
+        }
+        catch (Exception e) when (Http2Connection.IsBroken(e))
+        {
+            // The writer still held frames for the aborted connection.
+        }
+
         await _context.DisposeAsync().ConfigureAwait(false);
     }
 

@@ -75,6 +75,7 @@ internal sealed class JsonGateway
             Token: TokenHeader.Of(context.Request.Headers, TokenHeader.Json))
         {
             From = context.Connection.RemoteIpAddress?.ToString(),
+            IsFromPage = context.Request.Headers.Origin.Count > 0,
             Reads = ReadWish.Of(
                 context.Request.Headers.TryGetValue(ReadWish.Header, out var wish) ? wish.ToString() : null, context.Features.Get<DoorPort>()?.ReadLevel,
                 served => context.Response.Headers[ReadWish.AnswerHeader] = served),

@@ -44,6 +44,7 @@ internal static class AuditedRpcs
         ["/placementpb.Placements/SetMode"] = "member-mode",
         ["/placementpb.Placements/Move"] = "shard-move",
         ["/placementpb.Placements/Switch"] = "cluster-switch",
+        ["/resetpb.Cluster/Reset"] = "cluster-reset",
         ["/recoverypb.Recovery/Plan"] = "recover-plan",
         ["/recoverypb.Recovery/Step"] = "recover-step",
         ["/keyspacepb.Keyspaces/Split"] = "shard-split",

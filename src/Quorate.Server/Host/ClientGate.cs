@@ -25,6 +25,9 @@ internal sealed class ClientGate(
     /// <summary>Completes when clients may be served. It is canceled if the member stops first.</summary>
     public Task Opened => _opened.Task;
 
+    /// <summary>False if the member has started with an empty data directory.</summary>
+    public bool HadData => hadData;
+
     /// <summary>The addresses at which the settings and the data directory expect other members.</summary>
     public static IEnumerable<PeerAddress> PeersOf(ClusterStart start, RunBook runs) =>
         runs.Peers.SelectMany(peer => runs.Of(peer).PeerUrls)

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Quorate.Admin;
 using Quorate.Admin.Dashboard.Reports;
 using Quorate.Backup;
 using Quorate.Core;
@@ -290,10 +291,12 @@ internal static class ServerHost
             var misplaced = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             using IDisposable? unencrypted = ServerEncryption.Watch(settings, node, log, misplaced);
             MemberSeed? seed = seedFile is null ? null : new(seedFile, node, doors, log);
+            ResetAdmin? resets = MemberReset.Enable(settings, doors, seed, surroundings);
             Task opening = node.Supervisor.RunAsync("client-gate", () => gate.RunAsync(ready.Token), ready.Token);
             Task announcing = node.Supervisor.RunAsync(
                 "readiness",
-                () => AnnounceReadyAsync(settings, start, node, levels, gate, seed, log, misplaced, Ready, ready.Token),
+                () => AnnounceReadyAsync(
+                    settings, start, node, levels, gate, seed, resets, log, misplaced, Ready, ready.Token),
                 ready.Token);
             var recovery = new ForcedRecovery(settings, node, log);
             Task recovering = node.Supervisor.RunAsync(
@@ -390,7 +393,8 @@ internal static class ServerHost
     // and it serves everything else that is configured.
     private static async Task AnnounceReadyAsync(
         ServerSettings settings, ClusterStart start, NodeRuntime node, FeatureLevelPoller levels, ClientGate gate,
-        MemberSeed? seed, INodeLog log, TaskCompletionSource misplaced, Action ready, CancellationToken stop)
+        MemberSeed? seed, ResetAdmin? resets, INodeLog log, TaskCompletionSource misplaced, Action ready,
+        CancellationToken stop)
     {
         try
         {
@@ -406,9 +410,11 @@ internal static class ServerHost
                 {
                     await waiter.WaitAsync(isJoining: false, member.Keyspaces, stop);
                 }
-
-                node.StartObjection = null;
             }
+
+            bool isNew = !gate.HadData && settings.Join.IsEmpty;
+            if (isNew && resets is not null) { await resets.RecordBaselineAsync(stop); }
+            node.StartObjection = null;
 
             // Scripts written for etcd wait for these words.
             log.Write(

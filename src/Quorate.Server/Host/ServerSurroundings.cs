@@ -29,6 +29,9 @@ internal sealed record ServerSurroundings
     /// <summary>Is told that clients can connect. There may be no leader yet.</summary>
     public Action<NodeRuntime>? Listening { get; init; }
 
+    /// <summary>Gets a function that resets the cluster without a login, and returns an error or null.</summary>
+    public Action<Func<CancellationToken, Task<string?>>>? Resettable { get; init; }
+
     /// <summary>Is told that it serves: it has caught up, and serves everything that is configured.</summary>
     public Action? Ready { get; init; }
 }

@@ -132,6 +132,9 @@ internal sealed record ServerSettings
     /// <summary>True if tools that cannot encrypt may download snapshots of data that is encrypted at rest.</summary>
     public bool AllowUnencryptedSnapshots { get; init; }
 
+    /// <summary>True if the cluster is for tests, so that a reset may delete all its data.</summary>
+    public bool AllowReset { get; init; }
+
     /// <summary>Milliseconds between heartbeats.</summary>
     public int HeartbeatMilliseconds { get; init; } = 100; // etcd's default.
 

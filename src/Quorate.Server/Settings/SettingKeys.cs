@@ -240,6 +240,10 @@ internal static class SettingKeys
         "allow-unencrypted-snapshots", "bool", "false",
         "Let `etcdctl snapshot save` and `redis-cli --rdb` copy data that is encrypted at rest.");
 
+    public static readonly SettingKey AllowReset = new(
+        "allow-reset", "bool", "false",
+        "Let `quorate reset` delete all data. Set it on all members of a test cluster.");
+
     public static readonly SettingKey BlockCacheBytes = new(
         "block-cache-bytes", "size", "a quarter of the available memory above 128MiB, between 16MiB and 1GiB",
         "The size of the cache for table blocks.")
@@ -630,6 +634,7 @@ internal static class SettingKeys
             StatefulSetReplicas, StatefulSetFormerReplicas, HeartbeatInterval, ElectionTimeout),
         new("Replica placement", Zone, Standby, Labels, MemberWeight, ReplaceAfter, MoveBytesPerSecond),
         new("Backups", BackupLocations, BackupKeyFile, BackupKeyCommand, AllowUnencryptedSnapshots),
+        new("Tests", AllowReset),
         new("Processors", Loops),
         new("Memory", BlockCacheBytes, KeyCacheBytes, RequestMemoryBytes, MemTableBytes),
         new("Storage", SnapshotCount, WalSegmentBytes, MergeSyncTarget, SlowedWriteBytes),

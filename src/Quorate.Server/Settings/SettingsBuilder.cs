@@ -154,6 +154,7 @@ internal sealed class SettingsBuilder
             BackupKeyCommand = _read.Text(SettingKeys.BackupKeyCommand, ""),
             AllowUnencryptedSnapshots =
                 _read.Switch(SettingKeys.AllowUnencryptedSnapshots, plain.AllowUnencryptedSnapshots),
+            AllowReset = _read.Switch(SettingKeys.AllowReset, plain.AllowReset),
             HeartbeatMilliseconds = _read.Units(SettingKeys.HeartbeatInterval, plain.HeartbeatMilliseconds),
             ElectionMilliseconds = _read.Units(SettingKeys.ElectionTimeout, plain.ElectionMilliseconds),
             WatchProgressInterval = _read.Duration(SettingKeys.WatchProgressInterval, plain.WatchProgressInterval),

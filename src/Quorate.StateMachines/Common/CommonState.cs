@@ -51,6 +51,10 @@ internal sealed class CommonState(Func<IStoreReader, bool> protocolRequiresLogin
         return true;
     }
 
+    /// <inheritdoc cref="ShardReset.Begin"/>
+    public bool BeginReset(ResetCommand reset, byte[][] definitions, IStoreWriter store, ByteWriter reply) =>
+        ShardReset.Begin(reset, Users, _alarms, definitions, store, reply);
+
     /// <summary>As <see cref="IStateMachine.ApplyTimer(LogIndex, long, int, IStoreWriter)"/>.</summary>
     public void EndDue(long due, IStoreWriter store) => Users.EndDue(due, store);
 

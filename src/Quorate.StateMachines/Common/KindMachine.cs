@@ -87,6 +87,14 @@ public abstract class KindMachine
             return;
         }
 
+        if (ResetCommand.Read(command) is { } reset)
+        {
+            if (!_common.BeginReset(reset, DefinitionRows(), store, reply)) { return; }
+            ResetOwn(command, store, reply);
+            ShardReset.End(reset, store, reply);
+            return;
+        }
+
         (AccessMark before, long revision) = (Access, Users.Revision);
         if (!_common.TryApply(command, store, reply)) { ApplyOwn(command, store, reply); }
         else if (Access.Sequence != 0 && revision != Users.Revision)
@@ -113,8 +121,20 @@ public abstract class KindMachine
     /// <summary>Returns the earlier of two deadlines. Null means never.</summary>
     protected internal static long? Earlier(long? one, long? other) => other is null || one < other ? one : other;
 
-    /// <summary>True for a command about users, which must work on a full disk.</summary>
-    protected static bool IsAboutUsers(ReadOnlySpan<byte> command) => KvCommand.IsAboutUsers(command);
+    /// <summary>True for a command about users and for a reset, which must work on a full disk.</summary>
+    protected static bool IsAboutUsers(ReadOnlySpan<byte> command) =>
+        KvCommand.IsAboutUsers(command) || ResetCommand.Is(command);
+
+    /// <summary>Returns the prefixes of the rows that its <see cref="Baseline"/> has.</summary>
+    protected virtual byte[][] DefinitionRows() => [];
+
+    /// <summary>Deletes the kind's data, and returns its definitions to the <see cref="Baseline"/>.</summary>
+    /// <param name="command">The reset.</param>
+    /// <param name="store">The store, whose users are reset already.</param>
+    /// <param name="fences">Takes a <see cref="RelayCursor"/> for the events that the kind may be relaying.</param>
+    protected virtual void ResetOwn(in CommittedCommand command, IStoreWriter store, ByteWriter fences)
+    {
+    }
 
     /// <summary>Lets a kind with users of its own protocol follow a change of the cluster's users.</summary>
     /// <param name="command">The command that may have changed the copy, or whether it counts.</param>

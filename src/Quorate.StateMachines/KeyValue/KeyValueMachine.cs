@@ -68,6 +68,12 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
         }
 
         if (TransactionCommand.Is(command.Payload) && TryApplyTransaction(command, store, reply)) { return; }
+        if (ResetCommand.Read(command) is { } reset)
+        {
+            Reset(reset, store, reply);
+            return;
+        }
+
         _removal.Begin(command.Index);
         _writer.Start(store, Meta.Current, _removal.Changes);
         ReadOnlySpan<byte> payload = KvCommand.Unwrap(command.Payload, out KvCaller caller);
@@ -108,6 +114,22 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
 
         if (_writer.HasChanged) { Advance(store); }
         _writer.End();
+    }
+
+    // To watchers and holders of leases, a reset looks like a deletion and an expiry.
+    private void Reset(ResetCommand reset, IStoreWriter store, ByteWriter reply)
+    {
+        const long KeptRevisions = 1000; // For watchers that lag.
+        if (_isRestoring) { Refuse(reply, KvRefusal.Restoring); }
+        if (_isRestoring || !ShardReset.Begin(reset, _auth, _alarms, definitions: [], store, reply)) { return; }
+        _writer.Start(store, Meta.Current);
+        _writer.DeleteMany(from: [0], rangeEnd: [0], long.MaxValue, out _);
+        if (_writer.HasChanged) { Advance(store); }
+        _writer.End();
+        foreach (LeaseRecord lease in LeaseStore.ReadAll(store)) { LeaseBook.Forget(lease, store); }
+        long oldest = Meta.Current - KeptRevisions;
+        if (oldest > Math.Max(0, Meta.Compacted)) { SetMeta(Meta with { Compacted = oldest }); }
+        ShardReset.End(reset, store, reply);
     }
 
     private bool TryApplyTransaction(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
@@ -169,6 +191,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
         KvCommand.Kind.LeaseRenew or KvCommand.Kind.TokenRenew => CommandUrgency.MovesDeadline,
         KvCommand.Kind.LeaseRevoke or KvCommand.Kind.DeleteRange or KvCommand.Kind.Compact or KvCommand.Kind.Alarm
             or KvCommand.Kind.KeyspaceDelete or KvCommand.Kind.KeyspaceUpdate => CommandUrgency.FreesSpace,
+        KvCommand.Kind.Reset => CommandUrgency.FreesSpace,
         KvCommand.Kind.Txn when KvCommand.TryDecode(KvCommand.Unwrap(command, out _).ToArray(), out KvCommand? txn) && txn is KvCommand.Txn { HasPut: false }
             => CommandUrgency.FreesSpace,
 

@@ -87,6 +87,7 @@ public abstract partial record KvCommand
         // For the cluster group alone; ScheduleBook and SeedBook read them.
         SeedProgress = 119,
         BackupSchedule = 110,
+        Reset = 117,
     }
 
     [Flags]

@@ -255,7 +255,7 @@ internal static class BackupCommand
             MasterKeys? masters = keys.Load(parsed);
             BackupKeys backupKeys = keyOptions.Read(parsed, Places.IsRemote(place) ? null : place);
             if (backupKeys.Current is null && !parsed.GetValue(unencrypted) && StoppedMemberSource.IsDataDirectory(from)
-                && KeysFile.Read(new RealFileSystem(from), masters) is not null)
+                && KeysFile.Read(new RealFileSystem(from), masters) is { IsThrowaway: false })
             {
                 throw BackupKeys.Unprotected();
             }

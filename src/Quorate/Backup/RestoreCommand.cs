@@ -174,7 +174,7 @@ internal sealed class RestoreCommand
         }
 
         if (target is null && !parsed.GetValue(_allowPlaintext)
-            && (isMember ? KeysFile.Read(new RealFileSystem(request.Source!), masters) is not null
+            && (isMember ? KeysFile.Read(new RealFileSystem(request.Source!), masters) is { IsThrowaway: false }
                 : keys.RefusesPlaintext))
         {
             using RpcClient client = Common.Client(parsed, _endpoints);

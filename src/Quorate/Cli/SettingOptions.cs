@@ -31,15 +31,20 @@ internal sealed class SettingOptions
         foreach (SettingOption option in _flags) { verb.Add(option); }
     }
 
+    /// <summary>Returns the settings that the command line gives.</summary>
+    public List<RawSetting> FlagsOf(ParseResult parsed) =>
+    [
+        .. _flags.Where(f => parsed.GetResult(f) is { Implicit: false })
+            .Select(f => new RawSetting(f.Key, parsed.GetValue(f) ?? "", f.Name)),
+    ];
+
     /// <summary>Flags win over variables, variables over the file.</summary>
     /// <param name="parsed">The command line.</param>
     /// <param name="problems">Gets what is wrong.</param>
     /// <param name="isComplete">False if the file has errors, so that defaults may stand in for its settings.</param>
     public ServerSettings Read(ParseResult parsed, List<string> problems, out bool isComplete)
     {
-        List<RawSetting> given = [.. _flags
-            .Where(f => parsed.GetResult(f) is { Implicit: false })
-            .Select(f => new RawSetting(f.Key, parsed.GetValue(f) ?? "", f.Name))];
+        List<RawSetting> given = FlagsOf(parsed);
         IReadOnlyDictionary<string, string> environment = EnvironmentNow();
         List<RawSetting> variables = SettingsBuilder.FromEnvironment(environment, problems);
         string? file = parsed.GetValue(_config) ?? environment.GetValueOrDefault("QUORATE_CONFIG");

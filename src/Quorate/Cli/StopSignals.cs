@@ -53,7 +53,10 @@ internal sealed partial class StopSignals : IDisposable
 
     /// <summary>Asks for a stop when stdin ends: whoever started this process holds its other end, and has died or wants it gone.</summary>
     /// <param name="take">Gets what is said on it, by lines; null: only its end matters.</param>
-    public void RequestWhenInputEnds(Action<string>? take = null)
+    public void RequestWhenInputEnds(Action<string>? take = null) => WatchInput(Request, take);
+
+    /// <summary>Calls an action when stdin ends.</summary>
+    public static void WatchInput(Action ended, Action<string>? take = null)
     {
         var reader = new Thread(() =>
         {
@@ -67,7 +70,7 @@ internal sealed partial class StopSignals : IDisposable
                 // As good as its end.
             }
 
-            Request();
+            ended();
         })
         { IsBackground = true, Name = "quorate-stdin" };
         reader.Start();

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Diagnostics;
 using System.Globalization;
 using Quorate.Admin.Dashboard;
@@ -25,20 +26,20 @@ internal static class DevCommand
     /// <summary>Creates the verb.</summary>
     public static Command Create(LabExperiment experiment)
     {
-        var nodes = new Option<int>("--members", "-n", "--nodes")
+        var nodes = new Option<int?>("--members", "-n", "--nodes")
         {
-            Description = "Number of members, 1 to 5. Default: 3.",
-            DefaultValueFactory = _ => 3,
+            Description = "Number of members, 1 to 5. Default: 3, or 1 with a command or --print.",
         };
         var dataDir = new Option<string?>("--data-dir")
         {
             Description = "Directory for data and logs. Default: a temporary directory that is removed on exit.",
             HelpName = "path",
         };
-        var portOffset = new Option<int>("--port-offset")
+        var portOffset = new Option<int?>("--port-offset")
         {
             Description = "Add this number to all default ports: with 100, the first member's etcd port is 2479. "
-                + "A cluster in an existing --data-dir keeps its ports. Default: 0.",
+                + "A cluster in an existing --data-dir keeps its ports. Default: 0, or free ports with a command or "
+                + "--print.",
             HelpName = "number",
         };
         var listen = new Option<string?>("--listen")
@@ -76,12 +77,28 @@ internal static class DevCommand
             HelpName = "duration",
             CustomParser = static given => Quantity.Seconds(given),
         };
+        var print = new Option<string?>("--print")
+        {
+            Description = "Run for tests, and print the addresses on one line when ready, as JSON or shell variables.",
+            HelpName = "json|env",
+        };
+        print.AcceptOnlyFromAmong("json", "env");
+        var withParent = new Option<bool>("--exit-with-parent")
+        {
+            Description = "Exit when the process that started this one ends or is killed.",
+        };
+        var command = new Argument<string[]>("command")
+        {
+            Description = "A test suite, after --. It gets the addresses as variables, and its exit code is returned.",
+        };
         var verb = new Verb(
             "dev",
             "Run a local development cluster with a console and a fault injection lab. Each member is a separate "
             + "process. Press k to kill the leader, r to restart stopped members, i to isolate the leader, m to heal "
-            + "all faults, and q to quit.",
+            + "all faults, and q to quit. With a command or --print, it runs for tests instead: in one process, and "
+            + "without the console.",
             "quorate dev", "quorate dev --members 1 --port-offset 100", "quorate dev --listen 0.0.0.0",
+            "quorate dev -- pytest", "quorate dev --print json --exit-with-parent",
             "quorate dev --data-dir ./play --no-keys --exit-after 30", "quorate dev --steps run.json --no-keys")
         {
             nodes, dataDir, portOffset, listen, advertise, direct, trace, steps, noKeys, exitAfter,
@@ -89,10 +106,27 @@ internal static class DevCommand
         verb.Add(withInput);
         var seed = new SeedOption();
         verb.Add(seed);
+        verb.Add(command);
+        verb.AddGroup("Test options", print, withParent);
         verb.SetAction(async parsed =>
         {
+            string[] suite = parsed.GetValue(command) ?? [];
+            int afterDashes = parsed.Tokens.SkipWhile(static one => one.Type != TokenType.DoubleDash).Skip(1).Count();
+            if (suite.Length > afterDashes)
+            {
+                throw new CliException(
+                    ExitCode.Usage, $"'{suite[0]}' is not an option. To run a command, put -- before it.");
+            }
+
+            bool isForTests = suite.Length > 0 || parsed.GetValue(print) is not null;
+            if (isForTests && (parsed.GetValue(trace) || parsed.GetValue(steps) is not null))
+            {
+                throw new CliException(
+                    ExitCode.Usage, "--trace and --steps need the console, so they exclude a command and --print.");
+            }
+
             RunFile? run = parsed.GetValue(steps) is { } path ? RunReplay.ReadFile(path) : null;
-            int count = run?.Nodes ?? parsed.GetValue(nodes);
+            int count = run?.Nodes ?? parsed.GetValue(nodes) ?? (isForTests ? 1 : 3);
             if (count is < 1 or > 5)
             {
                 string flag = parsed.GetResult(nodes)?.IdentifierToken?.Value ?? nodes.Name;
@@ -104,7 +138,7 @@ internal static class DevCommand
                 throw new CliException(ExitCode.Usage, $"--exit-after is {seconds}; it must be 0 to 86400 seconds.");
             }
 
-            int offset = parsed.GetValue(portOffset);
+            int offset = parsed.GetValue(portOffset) ?? 0;
             if (offset is < 0 or > DevPorts.MaxOffset)
             {
                 throw new CliException(
@@ -114,7 +148,20 @@ internal static class DevCommand
             var addresses = DevAddresses.Read(parsed.GetValue(listen), parsed.GetValue(advertise));
             addresses.Seed = seed.Read(parsed);
             TimeSpan? after = parsed.GetValue(exitAfter) is { } s ? TimeSpan.FromSeconds(s) : null;
+            if (isForTests)
+            {
+                string? kept = parsed.GetValue(dataDir) is { } given ? CreateDirectory(given) : null;
+                var cluster = new SuiteCluster(count, parsed.GetValue(portOffset), kept, addresses);
+                using var process = new SuiteProcess();
+                if (parsed.GetValue(withParent)) { ParentProcess.Watch(process.Stop); }
+                if (parsed.GetValue(withInput)) { StopSignals.WatchInput(process.Stop); }
+                if (addresses.Warning is { } warning) { parsed.InvocationConfiguration.Error.WriteLine(warning); }
+                return await cluster.RunAsync(process, variables => ServeSuiteAsync(
+                    process, suite, variables, parsed.GetValue(print), after, parsed.InvocationConfiguration.Output));
+            }
+
             using var signals = new StopSignals();
+            if (parsed.GetValue(withParent)) { ParentProcess.Watch(signals.Request); }
             if (parsed.GetValue(withInput)) { signals.RequestWhenInputEnds(); }
             bool hasKeys = !parsed.GetValue(noKeys) && !Console.IsInputRedirected;
             var screen = new DevScreen(parsed.InvocationConfiguration.Output, isTerminal: !Console.IsOutputRedirected, hasKeys);
@@ -123,6 +170,18 @@ internal static class DevCommand
                 addresses, experiment, screen, signals);
         });
         return verb;
+    }
+
+    private static async Task<int> ServeSuiteAsync(
+        SuiteProcess process, string[] command, SuiteVariables variables, string? print, TimeSpan? exitAfter,
+        TextWriter output)
+    {
+        if (print is not null) { output.WriteLine(print == "json" ? variables.ToJson() : variables.ToShell()); }
+        using var time = new CancellationTokenSource(exitAfter ?? Timeout.InfiniteTimeSpan);
+        using CancellationTokenRegistration late = time.Token.Register(process.Stop);
+        if (command.Length > 0) { return await process.RunAsync(command, variables); }
+        await process.Stopped;
+        return (int)ExitCode.Ok;
     }
 
     private static async Task<ExitCode> RunAsync(

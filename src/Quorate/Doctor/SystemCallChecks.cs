@@ -4,6 +4,7 @@ using Microsoft.Win32.SafeHandles;
 using Quorate.Bench;
 using Quorate.Cli;
 using Quorate.Core;
+using Quorate.Dev;
 using Quorate.Node.Files;
 using Quorate.Node.Sockets;
 
@@ -45,6 +46,9 @@ internal static class SystemCallChecks
         new(Unix, "libc", "clock_gettime", static _ => Clocks()),
         new(Unix, "libc", "getrlimit", static _ => OpenFiles.Most() != 0),
         new(Unix, "libc", "kill signal", static _ => StopSignals.CanSend()),
+        new(Unix, "libc", "getppid getsid", static _ => ParentProcess.CanWatch()),
+        new(Unix, "libc", "getpgrp tcgetpgrp", static _ => SuiteProcess.CanForward()),
+        LookUp("ntdll", "NtQueryInformationProcess"),
         new(Unix, "libc", "poll", static _ => Poll()),
         new(Systems.Linux, "libc", "adjtimex", static _ => MachineChecks.Clock().Severity != Severity.Problem),
         new(Systems.Linux, "libc", "epoll_create1 epoll_ctl epoll_wait eventfd ppoll recv send", static _ => Sockets()),

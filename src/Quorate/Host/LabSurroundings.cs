@@ -29,6 +29,7 @@ internal sealed class LabSurroundings
     {
         Files = root => new SlowFileSystem(new RealFileSystem(root), () => _syncDelay, sleep),
         Clock = _clock,
+        UsesThrowawayKey = true,
     };
 
     /// <summary>For the node.</summary>

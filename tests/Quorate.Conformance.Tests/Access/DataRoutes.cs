@@ -119,6 +119,7 @@ internal static class DataRoutes
         ["Placements/Status"] = (Need.ClusterRoot, "{}"),
         ["Placements/SetMode"] = (Need.ClusterRoot, "{}"),
         ["Placements/Move"] = (Need.ClusterRoot, "{}"),
+        ["Cluster/Reset"] = (Need.ClusterRoot, "{}"),
         ["Placements/Switch"] = (Need.ClusterRoot, "{}"),
         ["Recovery/Plan"] = (Need.ClusterRoot, "{}"),
         ["Recovery/Step"] = (Need.ClusterRoot, "{}"),

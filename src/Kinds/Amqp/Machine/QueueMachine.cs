@@ -106,6 +106,20 @@ public sealed class QueueMachine : KindMachine, IStateMachine
             or RowKind.TimerTurn;
 
     /// <inheritdoc/>
+    protected override byte[][] DefinitionRows() => QueueReset.Definitions();
+
+    /// <inheritdoc/>
+    protected override void ResetOwn(in CommittedCommand command, IStoreWriter store, ByteWriter fences)
+    {
+        Begin(command, store, mayPublish: false);
+        QueueReset.DeleteMessages(_state);
+        OpenOwn(store);
+        Begin(command, store, mayPublish: false);
+        QueueReset.RestoreTopology(_state);
+        _state.Dispatcher.Run();
+    }
+
+    /// <inheritdoc/>
     protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
         Begin(command, store);

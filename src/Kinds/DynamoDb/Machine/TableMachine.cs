@@ -74,6 +74,16 @@ public sealed partial class TableMachine : KindMachine, ISiteMachine
     protected override void CompleteRestore(IStoreWriter store) => TableDumps.CompleteRestore(store);
 
     /// <inheritdoc/>
+    protected override byte[][] DefinitionRows() => TableReset.Definitions();
+
+    /// <inheritdoc/>
+    protected override void ResetOwn(in CommittedCommand command, IStoreWriter store, ByteWriter fences)
+    {
+        _state.Begin(store, command);
+        TableReset.Apply(_state);
+    }
+
+    /// <inheritdoc/>
     protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
         _state.Begin(store, command);

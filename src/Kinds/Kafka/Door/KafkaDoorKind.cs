@@ -70,6 +70,8 @@ internal sealed class KafkaDoorKind : DoorKind
 
     public override string Example(int port) => $"echo hello | kcat -P -b 127.0.0.1:{port} -t greetings";
 
+    public override (string Name, string Value)? VariableOf(string address) => ("KAFKA_BOOTSTRAP_SERVERS", address);
+
     public override string SecureExample(Uri url) =>
         $"echo \"sasl.password=$QUORATE_PASSWORD\" | kcat -F /dev/stdin -L -b {url.Authority} -X sasl.username=root "
         + "-X security.protocol=SASL_SSL -X sasl.mechanism=SCRAM-SHA-256 -X ssl.ca.location=\"$QUORATE_CACERT\"";

@@ -82,6 +82,17 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
         row.SequenceEqual(StreamRows.Head) || row.StartsWith(StreamRows.Brokers);
 
     /// <inheritdoc/>
+    protected override byte[][] DefinitionRows() => StreamReset.Definitions();
+
+    /// <inheritdoc/>
+    protected override void ResetOwn(in CommittedCommand command, IStoreWriter store, ByteWriter fences)
+    {
+        _state.Level = command.Level;
+        _state.Begin(store, command.Index, command.Clock, command.StampedAt.UnixMilliseconds);
+        StreamReset.Apply(_state);
+    }
+
+    /// <inheritdoc/>
     protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
         _state.Level = command.Level;

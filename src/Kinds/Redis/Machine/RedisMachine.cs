@@ -110,6 +110,20 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         || OutboxFormat.IsRow(row) || AccessBook.IsOpenDefault(row, value);
 
     /// <inheritdoc/>
+    protected override byte[][] DefinitionRows() => RedisReset.Definitions();
+
+    /// <inheritdoc/>
+    protected override void ResetOwn(in CommittedCommand command, IStoreWriter store, ByteWriter fences)
+    {
+        if (_head is null) { return; }
+        Dataset data = BeginWithoutSteps(command, store);
+        RedisReset.Apply(data, store);
+        listener?.UsersChanged(data.Head.UsersVersion, name => AccessBook.Find(store, data.Head, name));
+        data.WriteJournal(store);
+        _due = data.NextDeadline;
+    }
+
+    /// <inheritdoc/>
     protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
         ReadOnlyMemory<byte> payload = command.Entry.Span.Overlaps(command.Payload, out int offset)

@@ -317,7 +317,7 @@ public static class Settings
             + string.Concat("KEmn".Where(letter => letters.Contains(letter, StringComparison.Ordinal)));
     }
 
-    private static byte[] Row(string name) => [0x03, Kind, .. Encoding.ASCII.GetBytes(name)];
+    internal static byte[] Row(string name) => [0x03, Kind, .. Encoding.ASCII.GetBytes(name)];
 
     // Earlier levels stored any value for the client limits, without effect. An upgrade must not enforce those values.
     private static byte[] Row(string name, int level) =>

@@ -20,8 +20,8 @@ internal static class AuthStore
     /// <summary>The format of an access key's row, which releases that would ignore the row refuse.</summary>
     public const byte AccessKeyFormat = 3;
 
-    private const byte UserKind = 8;
-    private const byte RoleKind = 9;
+    public const byte UserKind = 8;
+    public const byte RoleKind = 9;
     /// <summary>Of tokens and their agenda: they end by this shard's clock, and mean nothing elsewhere.</summary>
     public const byte TokenKind = 10;
 

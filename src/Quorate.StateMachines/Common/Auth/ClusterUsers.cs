@@ -19,8 +19,8 @@ public static class ClusterUsers
 
     private const byte Source = 1;
     private const byte Copy = 2;
-    private const byte GrantsKind = (byte)'g';
-    private const byte VerifierKind = (byte)'v';
+    internal const byte GrantsKind = (byte)'g';
+    internal const byte VerifierKind = (byte)'v';
     private const byte RoleKind = (byte)'r';
     private const byte UserKind = (byte)'u';
 

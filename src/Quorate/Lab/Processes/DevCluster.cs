@@ -22,7 +22,7 @@ internal sealed class DevCluster : IDisposable
         NodePorts[] ports, string directory, LabExperiment experiment, bool isDirect, bool isTraced,
         DevAddresses addresses)
     {
-        string cluster = string.Join(',', ports.Select((p, i) => $"n{i + 1}={DevNode.PeerUrlOf(p)}"));
+        string cluster = FoundersOf(ports);
         Nodes =
         [
             .. ports.Select((p, i) =>
@@ -51,6 +51,10 @@ internal sealed class DevCluster : IDisposable
 
     /// <summary>Revisions per second between the last two questions.</summary>
     public double WritesPerSecond { get; private set; }
+
+    /// <summary>Returns the value of <c>--initial-cluster</c>.</summary>
+    public static string FoundersOf(NodePorts[] ports) =>
+        string.Join(',', ports.Select((p, i) => $"n{i + 1}={DevNode.PeerUrlOf(p)}"));
 
     /// <summary>Starts all nodes and waits until each is ready.</summary>
     /// <exception cref="CliException">One ended, or the time is over.</exception>

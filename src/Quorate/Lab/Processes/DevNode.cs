@@ -16,7 +16,8 @@ namespace Quorate.Lab.Processes;
 /// <summary>One child process: a server of the cluster. Its log goes to a file beside its data. What is wrong with its disk and clock outlives it, as in life.</summary>
 internal sealed partial class DevNode : IDisposable
 {
-    private const string Token = "quorate-dev";
+    /// <summary>The cluster token, from which the ids of members derive.</summary>
+    public const string Token = "quorate-dev";
 
     private static readonly TimeSpan LongestEnd = TimeSpan.FromSeconds(5);
 
@@ -64,7 +65,7 @@ internal sealed partial class DevNode : IDisposable
             .. _labPorts.SelectMany(one =>
                 new[] { "--keyspace-listen", $"{one.Key}={experiment.Scheme}://127.0.0.1:{one.Value.Number}" }),
             "--listen-peer-urls", string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{PeerPort}"), "--listen-admin-urls", AdminUrl, "--admin-actions",
-            "--initial-cluster", initialCluster, "--initial-cluster-token", Token,
+            "--initial-cluster", initialCluster, "--initial-cluster-token", Token, "--allow-reset",
             // Three nodes share a laptop's disk: a quarter of the usual log.
             "--wal-segment-bytes", "16777216",
             .. isTraced ? Traced() : [],

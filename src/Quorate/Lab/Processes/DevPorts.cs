@@ -96,6 +96,22 @@ internal static class DevPorts
         return ports;
     }
 
+    /// <summary>Lets the system choose all ports, and adds them to those that the caller holds.</summary>
+    public static NodePorts[] Hold(int nodes, List<HeldPort> held)
+    {
+        return
+        [
+            .. Enumerable.Range(0, nodes).Select(_ =>
+                new NodePorts(Next(), Next(), [.. DoorTable.Kinds.All.Select(_ => Next())], Next())),
+        ];
+
+        int Next()
+        {
+            held.Add(new());
+            return held.Count(one => one.Number == held[^1].Number) == 1 ? held[^1].Number : Next();
+        }
+    }
+
     /// <summary>Where the dashboard listens: beside etcd's ports, or 0, for a free one.</summary>
     public static int Dashboard(int portOffset) => IsFree(2378 + portOffset) ? 2378 + portOffset : 0;
 

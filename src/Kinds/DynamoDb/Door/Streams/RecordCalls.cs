@@ -57,6 +57,9 @@ internal static class RecordCalls
         TableStream stream = await TableStream.OpenAsync(call, iterator.Arn);
         await call.ReserveAsync(TableLimits.MaxPageBytes);
         (StreamPage page, StreamSegment segment) = await stream.ReadAsync(iterator.Shard, iterator.After ?? 0, limit);
+
+        // Only a reset moves the start of a segment. The iterator then continues with the first record after it.
+        if (iterator.After < segment.Start) { iterator = iterator with { After = segment.Start }; }
         CheckPosition(page, segment, iterator.After);
 
         long number = iterator.After ?? page.Head.HorizonOf(segment);

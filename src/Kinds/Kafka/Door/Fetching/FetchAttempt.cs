@@ -115,7 +115,8 @@ internal sealed class FetchAttempt(KafkaCall call, FetchRoom room, ReadLevel lev
             return new(wanted, topic, error, (extent.Start, extent.Stable, extent.Next)) { Held = held };
         }
 
-        bool isOutside = wanted.Offset < extent.Start || wanted.Offset > extent.Next;
+        bool isOutside = wanted.Offset > extent.Next
+            || (wanted.Offset < extent.Start && (wanted.Offset < 0 || !topic.StartsAtReset(wanted.Index)));
         if (wanted.LastFetchedEpoch >= 0)
         {
             (int Epoch, long Offset) end = LeaderEpoch.EndOf(topic, wanted.Index, wanted.LastFetchedEpoch);

@@ -35,6 +35,9 @@ internal sealed class ShardedTopic(Topic topic, PartitionViews views) : ITopicVi
     public PartitionExtent ExtentOf(int partition) => Of(partition).ExtentOf(partition);
 
     /// <inheritdoc/>
+    public bool StartsAtReset(int partition) => Of(partition).StartsAtReset(partition);
+
+    /// <inheritdoc/>
     public (long Time, long Offset) FindTime(int partition, long time) => Of(partition).FindTime(partition, time);
 
     /// <inheritdoc/>

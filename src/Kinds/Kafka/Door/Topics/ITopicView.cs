@@ -30,6 +30,9 @@ internal interface ITopicView
     /// <summary>True if records that belong at this offset cannot be delivered, so that a fetch must fail.</summary>
     bool IsUnreadable(long offset) => false;
 
+    /// <summary>True if a reset has set the partition's start. A consumer that lags then continues there.</summary>
+    bool StartsAtReset(int partition) => false;
+
     /// <summary>The shard in which a transaction has reserved offsets of a partition; null if none has.</summary>
     ShardId? LockOf(int partition) => null;
 

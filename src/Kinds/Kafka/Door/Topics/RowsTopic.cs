@@ -48,6 +48,10 @@ internal sealed class RowsTopic(KafkaKeyspace keyspace, ShardId shard, IReadView
     }
 
     /// <inheritdoc/>
+    public bool StartsAtReset(int partition) =>
+        StreamReset.HasCutAt(view, topic.Partitions[partition], ExtentOf(partition).Start);
+
+    /// <inheritdoc/>
     public ShardId? LockOf(int partition) => Reservation.Find(view, topic.Partitions[partition]) is null ? null : shard;
 
     /// <inheritdoc/>

@@ -26,12 +26,17 @@ public static class DeleteTopic
         StreamError error = topic is null || isOther ? StreamError.UnknownTopicOrPartition
             : BrokerSettings.IsTrue(state.Store, BrokerSettings.DeletesTopics) ? StreamError.None : StreamError.TopicDeletionDisabled;
         reply.U16((ushort)error);
-        if (error != StreamError.None) { return; }
-        if (!state.IsFirstOfSeveral) { state.Partitions.Remove(state.Store, topic!.Partitions.AsSpan()); }
+        if (error == StreamError.None) { Remove(state, topic!); }
+    }
+
+    internal static void Remove(StreamState state, Topic topic)
+    {
+        string name = topic.Name;
+        if (!state.IsFirstOfSeveral) { state.Partitions.Remove(state.Store, topic.Partitions.AsSpan()); }
         TopicLog.NoteTopic(state, name, topic: null);
         state.Topics.Remove(state.Store, name);
         TopicHash.Remove(state.Store, name);
-        state.Head.Partitions -= topic!.Partitions.Length;
+        state.Head.Partitions -= topic.Partitions.Length;
         state.Head.LastForgottenProducer = state.Head.LastProducer; // Who goes on writing when the topic is made anew does not begin with 0.
         state.IsHeadChanged = true;
     }

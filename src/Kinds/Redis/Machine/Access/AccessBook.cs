@@ -12,6 +12,9 @@ internal static class AccessBook
 {
     private const byte Kind = (byte)'a';
 
+    /// <summary>The prefix of all users' rows.</summary>
+    public static ReadOnlySpan<byte> Rows => [0x03, Kind];
+
     /// <summary>Reads a user; null if there is none of that name. A qualified name is one of the cluster.</summary>
     public static AccessUser? Find(IStoreReader store, StateHead head, string name)
     {

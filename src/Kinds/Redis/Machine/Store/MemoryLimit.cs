@@ -40,7 +40,7 @@ public sealed class MemoryLimit
     internal const byte SizeKind = 0;
     private const long OwnBytes = 1024; // What a keyspace takes itself: a limit below it lets nothing in.
 
-    private static readonly byte[] Row = [0x03, (byte)'m'];
+    internal static readonly byte[] Row = [0x03, (byte)'m'];
 
     private static readonly (EvictionPolicy Policy, string Name)[] Names =
     [

@@ -106,6 +106,16 @@ public sealed class IndexMachine : KindMachine, IChunkIndexMachine, IStateMachin
     }
 
     /// <inheritdoc/>
+    protected override byte[][] DefinitionRows() => [IndexRows.AccessKey("")];
+
+    /// <inheritdoc/>
+    protected override void ResetOwn(in CommittedCommand command, IStoreWriter store, ByteWriter fences)
+    {
+        _state.Begin(store, new(0, command.Clock), caller: default, grace: 0);
+        IndexReset.Apply(_state, fences);
+    }
+
+    /// <inheritdoc/>
     protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
         _state.Stamps.Begin(command);

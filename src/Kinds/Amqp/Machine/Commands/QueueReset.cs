@@ -1,0 +1,138 @@
+using Quorate.Core;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.Amqp.Machine;
+
+/// <summary>
+/// Resets a keyspace. Connections and consumers stay. So do their queues, with the routes that lead there and those
+/// of their dead letters, because clients declare them only when they start.
+/// </summary>
+internal static class QueueReset
+{
+    public static byte[][] Definitions() => Prefixes(
+        RowKind.VirtualHost, RowKind.Exchange, RowKind.Queue, RowKind.Binding, RowKind.Policy, RowKind.AccessKey);
+
+    /// <summary>Deletes all messages and timers. The machine must then read its state again.</summary>
+    public static void DeleteMessages(QueueState state)
+    {
+        // This frees the prefetch windows. A late acknowledgement finds nothing, and is ignored.
+        IStoreWriter store = state.Store;
+        foreach (Entry taken in Rows.Scan(store, Rows.Key(RowKind.Taken), Entry.Read).ToList())
+        {
+            state.Dispatcher.Discard(taken);
+        }
+
+        state.Finish(store);
+        foreach (LiveQueue queue in state.Topology.Queues.OrderBy(static one => one.Id))
+        {
+            state.Change(new QueueCounts { Id = queue.Id, Shelf = state.NextId(), Consumers = queue.Counts.Consumers });
+        }
+
+        state.Finish(store);
+        byte[][] data = Prefixes(
+            RowKind.Body, RowKind.Holders, RowKind.Ready, RowKind.Blocked, RowKind.Group, RowKind.Delayed,
+            RowKind.Sweep, RowKind.Agenda, RowKind.Timer, RowKind.TimerTurn, RowKind.Memo, RowKind.Moves,
+            RowKind.ExchangeDelays, RowKind.LateReceipt);
+        foreach (byte[] prefix in data) { Baseline.Clear(store, prefix); }
+        Baseline.Restore(store, Rows.Key(RowKind.Policy));
+        Baseline.Restore(store, Rows.Key(RowKind.AccessKey));
+        foreach ((byte[] key, byte[] value) in Baseline.All(store, Rows.Key(RowKind.VirtualHost)))
+        {
+            store.Put(key, value);
+        }
+    }
+
+    public static void RestoreTopology(QueueState state)
+    {
+        (IStoreWriter store, TopologyBook topology) = (state.Store, state.Topology);
+        HashSet<string> connected = [.. QueueQueries.Connections(store).Select(static one => one.VirtualHost)];
+        HashSet<(string, string, string)> seeded =
+        [
+            .. Baseline.All(store, Rows.Key(RowKind.Binding))
+                .Select(static row => IdentityOf(Rows.Decode(row.Value, BindingDefinition.Read))),
+        ];
+        foreach (VirtualHost host in QueueQueries.VirtualHosts(store).Select(name => topology.Host(name)!).ToList())
+        {
+            HashSet<Destination> used = InUse(host);
+            topology.RemoveBindings(host.Exchanges.Values.SelectMany(static one => one.Bindings.Values)
+                .Where(one => !used.Contains(one.Destination) && !seeded.Contains(IdentityOf(one.Definition))));
+            foreach (LiveQueue queue in host.Queues.Values.OrderBy(static one => one.Id).ToList())
+            {
+                Restore(state, queue, used.Contains(queue));
+            }
+
+            foreach (Exchange exchange in host.Exchanges.Values.OrderBy(static one => one.Id).ToList())
+            {
+                if (topology.Find(exchange.Id) is not null) { Restore(state, exchange, used.Contains(exchange)); }
+            }
+
+            bool stays = host.Name == QueueQueries.DefaultHost || connected.Contains(host.Name)
+                || Baseline.Find(store, Rows.Named(RowKind.VirtualHost, host.Name)) is not null;
+            if (!stays) { topology.DeleteHost(host); }
+        }
+    }
+
+    private static byte[][] Prefixes(params RowKind[] kinds) => Array.ConvertAll(kinds, static kind => Rows.Key(kind));
+
+    private static (string, string, string) IdentityOf(BindingDefinition binding) =>
+        (binding.VirtualHost, binding.Source, binding.Identity());
+
+    private static void Restore(QueueState state, LiveQueue queue, bool isUsed)
+    {
+        QueueDefinition wanted = queue.Definition;
+        byte[]? row = Baseline.Find(state.Store, wanted.Key);
+        if (row is not null && Rows.Decode(row, QueueDefinition.Read) is var seeded
+            && (seeded.Traits, seeded.Arguments.Canonical()) == (wanted.Traits, wanted.Arguments.Canonical()))
+        {
+            wanted = wanted with { Policy = seeded.Policy, Author = seeded.Author };
+        }
+        else if (row is not null || !isUsed)
+        {
+            state.Topology.Delete(queue);
+            return;
+        }
+
+        state.Topology.Redefine(queue, wanted with { Applied = PolicyWalk.Find(queue.Host, wanted, out _) });
+    }
+
+    private static void Restore(QueueState state, Exchange exchange, bool isUsed)
+    {
+        ExchangeDefinition found = exchange.Definition;
+        byte[]? row = Baseline.Find(state.Store, found.Key);
+        if (row is not null && Rows.Decode(row, ExchangeDefinition.Read) is var seeded
+            && (seeded.Type, seeded.Arguments.Canonical()) == (found.Type, found.Arguments.Canonical()))
+        {
+            state.Topology.Redefine(exchange, seeded with { Id = found.Id });
+        }
+        else if (row is not null || !isUsed) { state.Topology.Delete(exchange); }
+    }
+
+    private static HashSet<Destination> InUse(VirtualHost host)
+    {
+        HashSet<Destination> used =
+            [.. host.Queues.Values.Where(static one => one.Consumers.Count > 0 || one.Definition.Owner != 0)];
+        Extend(one => one switch
+        {
+            Exchange exchange => exchange.Bindings.Values.Select(static binding => binding.Destination),
+            LiveQueue { Settings: { DeadLetterExchange: "", DeadLetterKey: { } name } } =>
+                [host.Queues.GetValueOrDefault(name)],
+            LiveQueue { Settings.DeadLetterExchange: { } name } => [host.Exchanges.GetValueOrDefault(name)],
+            _ => (IEnumerable<Destination?>)[],
+        });
+        ILookup<string?, Exchange> byAlternate = host.Exchanges.Values.ToLookup(static one => one.Alternate);
+        Extend(one => one.Incoming.Select(static binding => binding.Source)
+            .Concat(one is Exchange exchange ? byAlternate[exchange.Definition.Name] : []));
+        return used;
+
+        void Extend(Func<Destination, IEnumerable<Destination?>> neighbors)
+        {
+            for (var pending = new Stack<Destination>(used); pending.TryPop(out Destination? one);)
+            {
+                foreach (Destination next in neighbors(one).OfType<Destination>().Where(used.Add))
+                {
+                    pending.Push(next);
+                }
+            }
+        }
+    }
+}

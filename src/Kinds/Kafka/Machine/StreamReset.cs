@@ -1,0 +1,144 @@
+using System.Buffers.Binary;
+using Quorate.Core;
+using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Groups;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Retention;
+using Quorate.Kafka.Machine.Shards;
+using Quorate.Kafka.Machine.Topics;
+using Quorate.Kafka.Machine.Transactions;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.Kafka.Machine;
+
+/// <summary>
+/// Resets a shard. The topics of the seed and of running groups are only emptied, so that their offsets and the
+/// producers' sequence numbers continue. A consumer would skip the first records of a topic that began at 0 again.
+/// </summary>
+public static class StreamReset
+{
+    /// <summary>True if the last reset has moved a partition's start to this offset.</summary>
+    public static bool HasCutAt(IStoreReader store, uint partition, long start) =>
+        store.TryGet(CutRow(partition, start), out _);
+
+    internal static byte[][] Definitions() =>
+        [[.. StreamRows.Topics], [.. StreamRows.Acls], [.. StreamRows.BrokerSettings], StreamRows.GroupSettings("")];
+
+    internal static void Apply(StreamState state)
+    {
+        IStoreWriter store = state.Store;
+        state.Access.BeNode();
+        foreach ((string id, Transaction open) in TransactionQueries.All(store))
+        {
+            if (open.State != TransactionState.Ongoing) { continue; }
+            TransactionBook.Put(state, id, TransactionEnd.Fence(state, open, state.Time));
+        }
+
+        if (Baseline.Restore(store, StreamRows.Acls)) { AccessState.ChangeAcls(store); }
+        Baseline.Restore(store, StreamRows.BrokerSettings);
+        Baseline.Restore(store, StreamRows.GroupSettings(""));
+        Baseline.Clear(store, StreamRows.TopicHash(""));
+        ClearOutcomes(state);
+
+        state.Groups.Write(store);
+        List<Group> groups = GroupQueries.All(store).ConvertAll(one => state.Groups.Find(store, one.Name)!);
+        foreach (Group idle in groups.Where(static one => one.All.Count == 0)) { state.Groups.Remove(store, idle); }
+        groups.RemoveAll(static one => one.All.Count == 0);
+        HashSet<string> subscribed = [.. groups.SelectMany(static one => one.Members).SelectMany(TopicsOf)];
+        HashSet<uint> kept = [];
+        foreach ((string name, Topic found) in StreamQueries.AllTopics(store))
+        {
+            // The other shards follow the first through its topic log.
+            Topic? topic = state.IsPartitionShard ? found : Redefine(state, found, subscribed.Contains(name));
+            foreach (uint number in topic?.Partitions.Where(state.Holds) ?? [])
+            {
+                Empty(state, topic!, state.Partitions.Of(store, number));
+                kept.Add(number);
+            }
+        }
+
+        foreach (Group group in groups) { MoveOffsets(state, group); }
+        DropTimers(store, kept);
+    }
+
+    private static byte[] CutRow(uint partition, long start) => Baseline.Temporary(StreamRows.Batch(partition, start));
+
+    // A group that is forming has not chosen a protocol yet.
+    private static IEnumerable<string> TopicsOf(GroupMember member) =>
+        member.Facts.Protocols.SelectMany(one => Subscription.Read(member.Facts.MetadataFor(one.Name).Span) ?? [])
+            .Concat(member.Subscription.Topics);
+
+    private static Topic? Redefine(StreamState state, Topic topic, bool isSubscribed)
+    {
+        Topic? seeded = Baseline.Find(state.Store, StreamRows.Topic(topic.Name)) is { } row
+            ? Topic.Read(topic.Name, row)
+            : null;
+        if (seeded is null ? !isSubscribed : seeded.Partitions.Length != topic.Partitions.Length)
+        {
+            DeleteTopic.Remove(state, topic);
+            return null;
+        }
+
+        topic = (seeded ?? topic) with
+        {
+            Id = topic.Id,
+            Partitions = topic.Partitions,
+            Inherited = TopicDefaults.Read(state.Store),
+        };
+        state.Topics.Put(state.Store, topic);
+        TopicLog.NoteTopic(state, topic.Name, topic);
+        return topic;
+    }
+
+    private static void Empty(StreamState state, Topic topic, Partition partition)
+    {
+        if (partition.Extent.Next == 0) { return; }
+        Trimmer.Cut(state, partition, partition.Extent.Next);
+        Trimmer.Trim(state, topic, partition);
+        state.Store.Put(CutRow(partition.Number, partition.Extent.Start), []);
+    }
+
+    // A member that gets a partition after the reset must not depend on auto.offset.reset.
+    private static void MoveOffsets(StreamState state, Group group)
+    {
+        IStoreWriter store = state.Store;
+        foreach ((byte[] key, byte[] value) in Baseline.Read(store, StreamRows.OffsetsOf(group.State.Number).Lower))
+        {
+            ((string name, int place), var offset) = (StreamRows.OffsetIn(key), GroupOffset.Read(value));
+            if (OffsetBook.TopicOf(state, name, place) != offset.Topic) { store.Delete(key); }
+            else if (StreamQueries.FindTopic(store, name)?.Partitions[place] is { } number && state.Holds(number))
+            {
+                var moved = new ByteWriter();
+                (offset with { Offset = state.Partitions.Of(store, number).Extent.Next, Attempts = 0 }).Write(moved);
+                store.Put(key, moved.Written);
+            }
+        }
+    }
+
+    // The timers of deleted partitions would stay for days.
+    private static void DropTimers(IStoreWriter store, HashSet<uint> kept)
+    {
+        foreach ((byte[] key, _) in Baseline.Read(store, StreamRows.Agenda))
+        {
+            ReadOnlySpan<byte> timer = key.AsSpan(StreamRows.Agenda.Length + sizeof(long));
+            bool isOrphan = timer[0] is ProducerState.AgendaKind or Trimmer.PartitionAgenda
+                ? !kept.Contains(BinaryPrimitives.ReadUInt32BigEndian(timer[1..]))
+                : timer[0] == Group.AgendaKind && !store.TryGet([.. StreamRows.Group(""), .. timer[1..]], out _);
+            if (isOrphan) { store.Delete(key); }
+        }
+    }
+
+    private static void ClearOutcomes(StreamState state)
+    {
+        for (int slot = state.Slots.First; slot <= state.Slots.Last; slot++)
+        {
+            using (ICursor rows = state.Store.OpenCursor(StreamRows.Slot(slot), StreamRows.Slot(state.Slots.Last + 1)))
+            {
+                if (!rows.SeekFirst()) { return; }
+                slot = BinaryPrimitives.ReadUInt16BigEndian(rows.Key[1..]);
+            }
+
+            Baseline.Clear(state.Store, StreamRows.Outcomes(slot));
+        }
+    }
+}

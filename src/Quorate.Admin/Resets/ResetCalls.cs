@@ -1,0 +1,87 @@
+using Quorate.Core;
+using Quorate.Doors.Host;
+using Quorate.Node;
+using Quorate.Replication;
+using Quorate.Rpc;
+using Quorate.StateMachines.Common;
+
+namespace Quorate.Admin;
+
+/// <summary>
+/// What a reset asks of other members. A question is F0 FF FF FF 0F | topic u8 | body. Only members that allow
+/// resets agree, propose or catch up.
+/// </summary>
+internal static class ResetCalls
+{
+    private const byte Consent = 1;
+    private const byte Propose = 2;
+    private const byte CatchUp = 3;
+
+    // A test may have paused a member.
+    private static readonly TimeSpan MaxCatchUp = TimeSpan.FromMilliseconds(250);
+
+    private static ReadOnlySpan<byte> Prefix => [0xF0, 0xFF, 0xFF, 0xFF, 0x0F];
+
+    public static bool IsQuestion(ReadOnlySpan<byte> question) => question.StartsWith(Prefix);
+
+    /// <summary>Returns whether most members allow resets; null if too few have answered.</summary>
+    public static async Task<bool?> HasConsentAsync(INodeClient node, CancellationToken stop)
+    {
+        if (node.StatusOf(node.ClusterShard) is not { } cluster) { return null; }
+        NodeId[] others = [.. cluster.Members.Select(static one => one.Node).Where(one => one != node.Node).Distinct()];
+        int missing = (others.Length + 1) / 2;
+        await foreach (Task<ProposeResult> asking in Task.WhenEach(AskAll(node, others, Consent, stop)))
+        {
+            if (await asking.ConfigureAwait(false) is not { Outcome: RequestOutcome.Done } answer) { continue; }
+            if (answer.Reply.IsEmpty) { return false; }
+            if (--missing == 0) { break; }
+        }
+
+        return missing == 0 ? true : null;
+    }
+
+    /// <summary>Proposes a command to any shard. The reply is empty if none has come.</summary>
+    public static async Task<ReadOnlyMemory<byte>> ProposeAsync(
+        INodeClient node, ShardId shard, ResetCommand command, CancellationToken stop)
+    {
+        ProposeResult? result = node.Shows(shard) || node.ShardCalls is not { } others
+            ? await node.ProposeAsync(shard, command.Encode(), stop).ConfigureAwait(false)
+            : await others.AskAsync(RequestOf(shard, [Propose, .. command.Encode()]), stop).ConfigureAwait(false);
+        return result is { Outcome: RequestOutcome.Done } done ? done.Reply : default;
+    }
+
+    /// <summary>Lets all replicas apply the reset, because some protocols read without asking the leader.</summary>
+    public static async Task CatchUpAllAsync(INodeClient node, CancellationToken stop)
+    {
+        using CancellationTokenSource limit = node.Time.Limit(MaxCatchUp, stop);
+        Task[] all = [CatchUpAsync(node, limit.Token), .. AskAll(node, node.ConnectedPeers(), CatchUp, limit.Token)];
+        await Task.WhenAll(all).WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public static async ValueTask<ShardAnswer> AnswerAsync(
+        INodeClient node, ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
+    {
+        ReadOnlyMemory<byte> body = question[Prefix.Length..];
+        if (body.Span is [Propose, .. var command] && ResetCommand.Is(command))
+        {
+            ProposeResult result = await node.ProposeAsync(shard, body[1..], stop).ConfigureAwait(false);
+            return new(result.Outcome, result.Reply);
+        }
+
+        if (body.Span is [CatchUp]) { await CatchUpAsync(node, stop).ConfigureAwait(false); }
+        return new(RequestOutcome.Done, new byte[] { 1 });
+    }
+
+    private static Task CatchUpAsync(INodeClient node, CancellationToken stop) => Task.WhenAll(
+        node.Keyspaces.All.SelectMany(static one => one.Shards).Concat([ShardId.First, node.ClusterShard])
+            .Where(node.Shows).Select(async shard =>
+                (await node.ReadAsync(shard, ReadLevel.Linearizable, stop).ConfigureAwait(false)).View?.Dispose()));
+
+    private static IEnumerable<Task<ProposeResult>> AskAll(
+        INodeClient node, IEnumerable<NodeId> members, byte topic, CancellationToken stop) =>
+        members.Select(one =>
+            node.ShardCalls!.AskMemberAsync(one, RequestOf(ShardRequest.NoShard, [topic]), stop).AsTask());
+
+    private static ShardRequest RequestOf(ShardId shard, byte[] body) =>
+        new(RpcServer.DoorName, shard, (byte[])[.. Prefix, .. body], ChangesNothing: true);
+}

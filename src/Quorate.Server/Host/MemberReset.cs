@@ -1,0 +1,49 @@
+using System.Security.Cryptography;
+using System.Text;
+using Quorate.Admin;
+using Quorate.Doors.Host;
+using Quorate.Doors.Seeding;
+using Quorate.Rpc;
+using Quorate.Seeding;
+using Quorate.Settings;
+
+namespace Quorate.Host;
+
+/// <summary>Connects <see cref="ResetAdmin"/> to a server's settings and its seed.</summary>
+internal static class MemberReset
+{
+    /// <summary>Lets the member serve resets. Returns null unless its settings allow them.</summary>
+    public static ResetAdmin? Enable(
+        ServerSettings settings, DoorHost doors, MemberSeed? seed, ServerSurroundings surroundings)
+    {
+        if (!settings.AllowReset) { return null; }
+        ResetAdmin resets = AdminService.Of(doors.Doors.OfType<RpcServer>().First().ServiceOf(null)!).Resets;
+        bool startsLocked = settings.InitialRootPasswordFile.Length > 0;
+        ulong id = seed is null ? Convert.ToUInt64(startsLocked) : IdOf(seed.File);
+        IEnumerable<SeededKeyspace> promised = settings.KeyspaceListens.Where(static listen => listen.IsMade)
+            .Select(static listen => new SeededKeyspace(listen.Keyspace, listen.MadeKind!.Machine.Id));
+        resets.Target = new([.. promised.Distinct()], id, startsLocked, ApplyAsync);
+        surroundings.Resettable?.Invoke(
+            async stop => (await resets.Run(new(RequireLeader: false, stop))).Error?.Message);
+        return resets;
+
+        async Task<string?> ApplyAsync(CancellationToken stop)
+        {
+            try
+            {
+                if (seed is not null) { await seed.ApplyAsync(stop); }
+                return null;
+            }
+            catch (SeedException e)
+            {
+                return e.Message;
+            }
+        }
+    }
+
+    private static ulong IdOf(SeedFile file)
+    {
+        string steps = string.Join('\n', file.Steps.Select(static step => $"{step.Keyspace} {step} {step.Settings}"));
+        return BitConverter.ToUInt64(SHA256.HashData(Encoding.UTF8.GetBytes(steps))) | 2;
+    }
+}

@@ -1,0 +1,60 @@
+using System.Text.Json.Nodes;
+using Quorate.Cli;
+using Quorate.Doors;
+using Quorate.Doors.Kinds;
+using Quorate.Lab.Processes;
+
+namespace Quorate.Dev;
+
+/// <summary>The environment that leads a test suite to <c>dev</c>, and away from the user's real accounts.</summary>
+internal sealed class SuiteVariables
+{
+    private readonly SortedDictionary<string, string> _values = new(StringComparer.Ordinal);
+
+    /// <summary>Describes a cluster. Clients that take only one address get that of the first member.</summary>
+    public SuiteVariables(NodePorts[] members, DevAddresses addresses)
+    {
+        NodePorts first = members[0];
+        Set(string.Join(',', members.Select(one => UrlOf(one.Client))), "QUORATE_ENDPOINTS", "ETCDCTL_ENDPOINTS");
+        foreach ((DoorKind kind, int port) in DoorTable.Kinds.All.Zip(first.Kinds))
+        {
+            if (kind.VariableOf(addresses.Advertised(port)) is var (name, value)) { Set(value, name); }
+        }
+
+        Set(UrlOf(first.Aws), "AWS_ENDPOINT_URL");
+        Set("test", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY");
+        Set("us-east-1", "AWS_REGION", "AWS_DEFAULT_REGION");
+        Set(Platform.IsWindows ? "NUL" : "/dev/null", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE");
+        Set("true", "AWS_EC2_METADATA_DISABLED");
+
+        string UrlOf(int port) => $"http://{addresses.Advertised(port)}";
+
+        void Set(string value, params string[] names) => Array.ForEach(names, name => _values[name] = value);
+    }
+
+    /// <summary>Changes the environment of a process.</summary>
+    public void ApplyTo(IDictionary<string, string?> environment)
+    {
+        foreach (string name in environment.Keys.Where(LeadsElsewhere).ToList()) { environment.Remove(name); }
+        foreach ((string name, string value) in _values) { environment[name] = value; }
+    }
+
+    /// <summary>Returns one line with a JSON object.</summary>
+    public string ToJson() =>
+        new JsonObject(_values.Select(static one => KeyValuePair.Create(one.Key, (JsonNode?)one.Value))).ToJsonString();
+
+    /// <summary>Returns one line of commands for a POSIX shell that has this process's environment.</summary>
+    public string ToShell()
+    {
+        IEnumerable<string> removed = SettingOptions.EnvironmentNow().Keys.Where(LeadsElsewhere)
+            .Where(static name => name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter == '_'));
+        return string.Concat(removed.Select(static name => $"unset {name}; "))
+            + $"export {string.Join(' ', _values.Select(static one => $"{one.Key}='{one.Value}'"))}";
+    }
+
+    // An application's own variables, such as AWS_BUCKET, stay.
+    private static bool LeadsElsewhere(string name) =>
+        name.ToUpperInvariant().Split('_') is ["AWS" or "AMAZON" or "QUORATE" or "ETCDCTL", .. var words]
+        && words.Any(static word => word is "KEY" or "SECRET" or "TOKEN" or "CREDENTIAL" or "CREDENTIALS" or "PROFILE"
+            or "ROLE" or "ENDPOINT" or "USER" or "PASSWORD" or "KEYSPACE" or "CACERT" or "CERT");
+}

@@ -1,0 +1,6 @@
+s3:
+  buckets: [invoices]
+sqs:
+  queues: [jobs]
+redis:
+  keys: { stock: 7 }
