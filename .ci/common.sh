@@ -20,6 +20,7 @@ declare -A soak=(
   [seven-nodes]='SevenNodesTests'
   [kafka-shards]='Sharded_transactions_are_whole'
   [kafka-clients]='Platformatic_loses_nothing Groups_read_every_record_whoever_is_killed Librdkafka_sends_offsets'
+  [registry]='RegistryClientTests'
   [kafka-migration]='MigrateFromKafkaTests'
   [regions]='Sites.RegionTests Sites.SiteDisasterTests Sites.StandbyDrillTests'
   [transfers]='TransferKillTests DotnetConsumerKillTests'

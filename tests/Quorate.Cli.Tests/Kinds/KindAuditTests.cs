@@ -24,7 +24,7 @@ public sealed class KindAuditTests
         ["etcd"] = "delete-range compact",
         ["redis"] = "flushall flushdb swapdb config-set user-set function-flush script-flush client-kill",
         ["kafka"] = "create-topics delete-topics delete-records alter-configs incremental-alter-configs "
-            + "create-partitions delete-groups offset-delete",
+            + "create-partitions delete-groups offset-delete register-schema delete-schemas configure-registry",
         ["s3"] = "create-bucket delete-bucket delete-objects put-bucket-policy delete-bucket-policy "
             + "put-bucket-lifecycle-configuration put-object-retention put-object-legal-hold put-bucket-versioning",
         ["dynamodb"] = "create-table update-table delete-table update-time-to-live",

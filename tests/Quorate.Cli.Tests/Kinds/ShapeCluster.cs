@@ -55,7 +55,10 @@ internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
 
     public string ClientUrl(string member) => _servers.ClientUrl(member);
 
-    public KindConnection Connect(KindShape shape, string member) => new(PortOf(shape, member));
+    public KindConnection Connect(KindShape shape, string member) => new(PortOf(shape, member))
+    {
+        Side = shape.Kind.SideScheme is null ? null : new(PortOf(shape, $"{member} side")),
+    };
 
     /// <summary>Stops all members, and then starts the founders again.</summary>
     public async Task RestartAsync()
@@ -194,7 +197,7 @@ internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
     // A member that counts as unreachable holds up changes of the members, so the election timeout is generous.
     private Task<HostedServer> Start(string member, params (SettingKey, string)[] entry)
     {
-        string ports = string.Join(',', Shapes.Select(shape => $"{shape.Name}={UrlOf(shape, member)}"));
+        string ports = string.Join(',', Shapes.Select(shape => ListenersOf(shape, member)));
         (SettingKey, string)[] zone = member switch
         {
             "a" or "b" or "c" => [(SettingKeys.Zone, $"east/{member}")],
@@ -210,6 +213,11 @@ internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
             [.. entry, (SettingKeys.KeyspaceListen, ports), (SettingKeys.ElectionTimeout, "2000"), .. zone, .. loops]);
         return _running[member].ReadyAsync();
     }
+
+    private string ListenersOf(KindShape shape, string member) => $"{shape.Name}={UrlOf(shape, member)}"
+        + (shape.Kind.SideScheme is { } side
+            ? $",{shape.Name}={side}://127.0.0.1:{PortOf(shape, $"{member} side")}"
+            : "");
 
     private int PortOf(KindShape shape, string member) => _servers.Port($"{member} {shape.Name}");
 

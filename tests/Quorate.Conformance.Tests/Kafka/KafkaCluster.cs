@@ -21,11 +21,22 @@ internal sealed class KafkaCluster : IDisposable
     /// <param name="replicas">The replication factor of a sharded keyspace.</param>
     /// <param name="more">Flags for each server.</param>
     public KafkaCluster(int count, int shards, int replicas, params string[] more)
+        : this(count, shards, replicas, hasRegistry: false, more)
+    {
+    }
+
+    /// <summary>The same, with a port for the schema registry on each server.</summary>
+    public KafkaCluster(int count, int shards, int replicas, bool hasRegistry, params string[] more)
     {
         (string flag, string prefix) = shards == 1 ? ("--kafka-listen", "") : ("--keyspace-listen", "kafka=kafka://");
         _ports = ServerProcess.FreePorts(count);
+        int[] registries = ServerProcess.FreePorts(hasRegistry ? count : 0);
+        Registries = [.. registries.Select(static port => $"http://127.0.0.1:{port}")];
+        string registryFlag = shards == 1 ? "--schema-registry-listen=" : "--keyspace-listen=kafka=schema-registry://";
+        string[] RegistryOf(int server) => hasRegistry ? [$"{registryFlag}127.0.0.1:{registries[server]}"] : [];
         Cluster = new ClusterProcesses(
-            count, "start", Directory.CreateTempSubdirectory("quorate-kafka-").FullName, i => [flag, $"{prefix}127.0.0.1:{_ports[i]}", .. more]);
+            count, "start", Directory.CreateTempSubdirectory("quorate-kafka-").FullName,
+            i => [flag, $"{prefix}127.0.0.1:{_ports[i]}", .. RegistryOf(i), .. more]);
         try
         {
             string kcat = Tool.Find("kcat");
@@ -48,6 +59,9 @@ internal sealed class KafkaCluster : IDisposable
 
     /// <summary>All of them, as clients take them.</summary>
     public string Brokers => string.Join(',', _ports.Select(static port => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{port}")));
+
+    /// <summary>The URL of each server's schema registry.</summary>
+    public string[] Registries { get; }
 
     public int PortOf(int server) => _ports[server];
 

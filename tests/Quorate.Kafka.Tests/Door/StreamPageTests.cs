@@ -64,6 +64,27 @@ public sealed class StreamPageTests : IAsyncLifetime
         Assert.Empty((await AskAsync(StreamOverview.ReadAsync, """{"find":"other"}"""))["topics"]!.AsArray());
     }
 
+    [Fact]
+    public async Task Records_with_a_schema_id_are_decoded()
+    {
+        using HttpClient registry = _door.ConnectRegistry();
+        await registry.AskAsync("PUT /mode", "{'mode':'IMPORT'}");
+        await registry.RegisterAsync("a%2Fb", "{'type':'enum','name':'State','symbols':['NEW','PAID']}", "'id':1");
+        await registry.RegisterAsync(
+            "orders-value", "{'type':'record','name':'Order','fields':[{'name':'state','type':'State'}]}",
+            "'id':2,'references':[{'name':'State','subject':'a/b','version':1}]");
+        byte[] key = [0, 0, 0, 0, 1, 0];
+        byte[][] values = [[0, 0, 0, 0, 2, 2], [0, 0, 0, 0, 2, 8], [0, 0, 0, 0, 3, 2]];
+        await AppendAsync(0, StreamsHarness.Batch(codec: 0, [.. values.Select(value => new StreamRecord(key, value))]));
+        JsonNode found =
+            (await AskAsync(MessageSearch.ReadAsync, """{"topic":"orders","position":"earliest"}"""))["messages"]!;
+        Assert.Equal(Convert.ToBase64String("\"NEW\""u8), (string?)found[0]!["keyDecoded64"]);
+        Assert.Equal(Convert.ToBase64String("""{"state":"PAID"}"""u8), (string?)found[0]!["valueDecoded64"]);
+        Assert.Equal(
+            [("Avro schema 2", false), ("Avro schema 2", true), (null, false)],
+            found.AsArray().Select(static one => ((string?)one!["valueSchema"], one["valueProblem"] is not null)));
+    }
+
     [Theory]
     [InlineData(""" "position":"latest" """, "9 8 7 6 5 4 3 2 1")]
     [InlineData(""" "position":"earliest" """, "1 2 3 4 5 6 7 8 9")]
@@ -266,7 +287,10 @@ public sealed class StreamPageTests : IAsyncLifetime
     {
         using var body = JsonDocument.Parse(question);
         var memory = new RequestMemory();
-        var call = new StreamCall(client ?? _client, new(body.RootElement), "cache", _door.Node, memory, default);
+        var call = new StreamCall(client ?? _client, new(body.RootElement), "cache", _door.Node, memory, default)
+        {
+            ConnectToRegistry = () => _door.ConnectRegistry(),
+        };
         DashboardAnswer answer = await serve(call);
         Assert.Equal(0, memory.Taken); // A search releases all that it has counted.
         return answer;

@@ -438,10 +438,9 @@ public sealed partial class KindContractTests
             string name = kind.Name;
             KindVerb[] verbs = [.. kind.Verbs];
             Assert.Contains(verbs, static verb => verb is { IsBeforeLogin: false, Row: not null });
-            string page = Repository.Path($"docs/protocols/{kind.Reference}");
-            string[] rows = [.. File.ReadLines(page).Where(static line => line is ['|', ..])];
-            Assert.DoesNotContain(
-                verbs, verb => verb.Row is { } text && !rows.Any(row => row.Contains(text, StringComparison.Ordinal)));
+            Assert.DoesNotContain(verbs, verb => verb.Row is { } text
+                && !File.ReadLines(Repository.Path($"docs/protocols/{verb.Page ?? kind.Reference}"))
+                    .Any(row => row is ['|', ..] && row.Contains(text, StringComparison.Ordinal)));
 
             using KindConnection client = cluster.Connect(kind, "a");
             await new Ledger(kind).BeginAsync(client);

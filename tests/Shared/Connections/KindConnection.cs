@@ -40,6 +40,9 @@ internal sealed class KindConnection(int port) : IDisposable
     /// <summary>Makes a client of the same keyspace on its member's client port; null without a server.</summary>
     public Func<UserLogin?, RpcClient>? Admin { get; init; }
 
+    /// <summary>A connection to the second port of the keyspace on the same member; null without one.</summary>
+    public KindConnection? Side { get; init; }
+
     /// <summary>True once a send has written all but its <see cref="LastByte"/>.</summary>
     public bool HasReachedLastByte { get; private set; }
 
@@ -133,6 +136,7 @@ internal sealed class KindConnection(int port) : IDisposable
     {
         Close();
         _rpc?.Dispose();
+        Side?.Dispose();
     }
 
     /// <summary>Closes the socket. The next request opens another.</summary>

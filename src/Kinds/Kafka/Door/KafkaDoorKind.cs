@@ -9,6 +9,7 @@ using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Commits;
 using Quorate.Kafka.Door.Consumers;
 using Quorate.Kafka.Door.Dashboard;
+using Quorate.Kafka.Door.Registry;
 using Quorate.Kafka.Door.Seeding;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Brokers;
@@ -34,7 +35,7 @@ internal sealed class KafkaDoorKind : DoorKind
 
     public override string Title => "Kafka";
 
-    public override ImmutableArray<UrlScheme> Schemes => [Scheme];
+    public override ImmutableArray<UrlScheme> Schemes => [Scheme, RegistryConnection.Scheme];
 
     public override PasswordForm PasswordForm => ScramPasswords.Form;
 
@@ -51,6 +52,7 @@ internal sealed class KafkaDoorKind : DoorKind
             Catalog = context.Catalog,
             Changes = _changes,
             Ports = context.Ports,
+            AllowedHosts = context.AllowedHosts,
             Log = context.Log,
             Slow = context.Host.Slow,
             Audit = context.Host.Options.Audit,
@@ -78,6 +80,6 @@ internal sealed class KafkaDoorKind : DoorKind
 
     public override bool IsAdvertised(
         UrlScheme scheme, IReadView keyspace, NodeId member, IReadOnlyList<(string Host, int Port)> addresses) =>
-        StreamQueries.Brokers(keyspace).Any(broker => broker.Node == member
+        scheme != Scheme || StreamQueries.Brokers(keyspace).Any(broker => broker.Node == member
             && addresses.All(address => broker.Places.ContainsValue(new(address.Host, address.Port))));
 }

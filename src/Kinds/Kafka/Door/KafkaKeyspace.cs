@@ -6,6 +6,7 @@ using Quorate.Kafka.Door.Access;
 using Quorate.Kafka.Door.Changes;
 using Quorate.Kafka.Door.Fetching;
 using Quorate.Kafka.Door.Groups;
+using Quorate.Kafka.Door.Registry;
 using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Topics;
 using Quorate.Kafka.Door.Wire;
@@ -81,7 +82,15 @@ internal sealed class KafkaKeyspace(
     public Passwords Passwords { get; } = new(ScramPasswords.Form);
 
     /// <summary>What was served so far.</summary>
-    public IEnumerable<CallMeter> Meters => _meters.Values;
+    public IEnumerable<CallMeter> Meters => _meters.Values.Concat(RegistryMeters.Values);
+
+    /// <summary>The meters of the schema registry's calls, by name.</summary>
+    public ImmutableDictionary<string, CallMeter> RegistryMeters { get; } = RegistryApi.All
+        .Select(static api => api.Name).Distinct()
+        .ToImmutableDictionary(static call => call, static call => new CallMeter(call));
+
+    /// <summary>Lets the parsing of its schemas take turns with the long reads of other keyspaces.</summary>
+    public ScanScheduler Turns => field ??= Memory.Turns.ForKeyspace();
 
     /// <summary>That of one kind of request.</summary>
     public CallMeter Meter(KafkaApi api) => _meters[api.Key];

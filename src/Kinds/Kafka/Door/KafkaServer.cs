@@ -6,6 +6,7 @@ using Quorate.Doors.Host;
 using Quorate.Doors.Metrics;
 using Quorate.Kafka.Door.Figures;
 using Quorate.Kafka.Door.Groups;
+using Quorate.Kafka.Door.Registry;
 using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Brokers;
@@ -33,6 +34,9 @@ public sealed record KafkaServerOptions : ConnectionDoorOptions
     /// send at most 1 MiB by default.
     /// </summary>
     public int MostRequestBytes { get; init; } = 16 * 1024 * 1024 - 64 * 1024;
+
+    /// <summary>The host names that the schema registry serves without TLS. Default: all.</summary>
+    public ImmutableArray<string> AllowedHosts { get; init; } = [];
 
     /// <summary>What the machines report. Default: null, any partition may have changed with each entry.</summary>
     internal ShardChanges? Changes { get; init; }
@@ -63,8 +67,9 @@ internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<K
 
     /// <inheritdoc/>
     public override Task<ReadOnlyMemory<byte>?> ServeAsync(
-        ConnectionContext connection, DoorPort port, ReadOnlyMemory<byte> known) =>
-        KafkaConnection.ServeAsync(
+        ConnectionContext connection, DoorPort port, ReadOnlyMemory<byte> known) => RegistryConnection.Serves(port)
+        ? RegistryConnection.ServeAsync(connection, KeyspaceOf(port.Keyspace!), _options.AllowedHosts, known, Stops)
+        : KafkaConnection.ServeAsync(
             connection, KeyspaceOf(port.Keyspace!), port.NameAmong(Ports), _options.MostRequestBytes, known, Stops);
 
     /// <inheritdoc/>
@@ -92,7 +97,8 @@ internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<K
     /// <inheritdoc/>
     protected override IEnumerable<(string Name, Func<Task> Run)> Tasks()
     {
-        foreach (IGrouping<string, DoorPort> ports in Ports.GroupBy(static port => port.Keyspace!))
+        IEnumerable<DoorPort> brokers = Ports.Where(static port => !RegistryConnection.Serves(port));
+        foreach (IGrouping<string, DoorPort> ports in brokers.GroupBy(static port => port.Keyspace!))
         {
             KafkaKeyspace keyspace = KeyspaceOf(ports.Key);
             var places = ports.ToImmutableSortedDictionary(

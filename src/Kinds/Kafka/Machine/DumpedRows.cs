@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.Kafka.Machine.Brokers;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Registry;
 using Quorate.Kafka.Machine.Retention;
 using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
@@ -23,6 +24,7 @@ internal static class DumpedRows
         [0x03, (byte)'o', .. var sequence] => sequence.Length == 8,
         [0x03, (byte)'r'] => value.Length == 4,
         [0x03, (byte)'w', ..] => value.Length == sizeof(ulong),
+        [0x03, SchemaRows.Kind, ..] => SchemaRows.IsWellFormed(row, value),
         [0x03, _, ..] => true,
         [0x02, _, _, (byte)'j', .. var id] => id.Length == ClientOutcomes.IdBytes && ClientOutcomes.IsWellFormed(value),
         [0x02, var high, var low, var kind, .. var rest]
@@ -57,7 +59,7 @@ internal static class DumpedRows
             [0x02, _, _, (byte)'i', ..] => ProducerState.Read(value).Gap is not null,
             [0x02, _, _, (byte)'t', ..] => Segment.Read(value).ReleasedBytes > 0,
             [0x02, _, _, (byte)'p', ..] => Partition.Read(number: 0, value).QuotaLimit is not null,
-            [0x03, (byte)'d'] or [0x03, (byte)'k', ..] => true,
+            [0x03, (byte)'d'] or [0x03, (byte)'k' or SchemaRows.Kind, ..] => true,
             [0x03, (byte)'t', ..] =>
                 Topic.Read(StreamRows.TopicIn(row), value).Settings.ContainsKey(TopicHash.SettingName),
             _ => false,

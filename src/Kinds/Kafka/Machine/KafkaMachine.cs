@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Commits;
 using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Registry;
 using Quorate.Kafka.Machine.Retention;
 using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
@@ -122,6 +123,8 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     public bool NeedsQuota(ReadOnlySpan<byte> command) => NumberOf(command, out ByteReader rest) switch
     {
         Produce.Number => Produce.NeedsQuota(rest),
+        RegisterSchema.Number => true,
+        ConfigureSubject.Number => ConfigureSubject.NeedsQuota(rest),
         CreateTopic.Number or AddPartitions.Number or ImportBatches.Number or Groups.GroupSettings.Number => true,
         _ => false,
     };

@@ -27,6 +27,7 @@ namespace Quorate.Kafka.Machine;
 /// sync       03 'm'                             TopicSync
 /// recovery   03 'g'                             the number of given-up members at the last resynchronization, varuint
 /// resynced   03 'd'                             the shard's clock at its last resynchronization, varint
+/// registry   03 'S' ...                         see SchemaRows
 /// topic log  03 'o' sequence u64                TopicChange
 /// partition  02 0 0 'p' partition u32           Partition
 /// batch      02 0 0 'b' partition last u64      the batch as it is sent to consumers; last: its last offset

@@ -4,6 +4,7 @@ using Quorate.Kafka.Machine.Brokers;
 using Quorate.Kafka.Machine.Compaction;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Registry;
 using Quorate.Kafka.Machine.Retention;
 using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
@@ -64,6 +65,9 @@ internal static class StreamWorks
         (CreateAcls.Number, CreateAcls.Apply),
         (DeleteAcls.Number, DeleteAcls.Apply),
         (ChangeScram.Number, ChangeScram.Apply),
+        (RegisterSchema.Number, RegistryReply.WorkOf(RegisterSchema.Apply)),
+        (DeleteSchemas.Number, RegistryReply.WorkOf(DeleteSchemas.Apply)),
+        (ConfigureSubject.Number, RegistryReply.WorkOf(ConfigureSubject.Apply)),
         (CopyTopics.Number, CopyTopics.Apply),
         (ConfirmTopics.Number, ConfirmTopics.Apply),
         (ResyncShards.Number, ResyncShards.Apply),
@@ -93,6 +97,7 @@ internal static class StreamWorks
     {
         Heartbeat.Number or ConsumerHeartbeat.Number => CommandUrgency.MovesDeadline,
         WatchMember.Number or ReturnMembers.Number => CommandUrgency.MovesDeadline,
+        DeleteSchemas.Number => CommandUrgency.FreesSpace,
         DeleteTopic.Number or DeleteRecords.Number or ChangeSettings.Number or LeaveGroup.Number or DeleteGroup.Number or DeleteOffsets.Number => CommandUrgency.FreesSpace,
         EndTransaction.Number or AbortHung.Number => CommandUrgency.FreesSpace, // Readers wait for it. It takes a marker for each partition, and no other can begin meanwhile.
 

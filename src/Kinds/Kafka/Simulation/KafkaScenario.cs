@@ -9,11 +9,12 @@ namespace Quorate.Kafka.Simulation;
 internal static class KafkaScenario
 {
     /// <summary>Producers and consumers in one, transactions and offsets of groups in the other.</summary>
-    public static SimPlan Plan(ulong seed) => Plan(seed, new Prng(seed ^ 0xCAFCA), keyspaces: 2, static random =>
+    public static SimPlan Plan(ulong seed) => Plan(seed, new Prng(seed ^ 0xCAFCA), keyspaces: 2, random =>
     [
         Sized(new KafkaProducerWorkload { Shard = new(2), Clients = 2 + random.Below(6), Keys = 1 + random.Below(3) }, random),
         Sized(new KafkaTransactionWorkload { Shard = new(3), Clients = 2 + random.Below(6), Keys = 1 + random.Below(3) }, random),
         Sized(new KafkaOffsetWorkload { Shard = new(3), Clients = 1 + random.Below(4), Keys = 2 }, random),
+        .. seed % 2 == 0 ? [] : (SimWorkload[])[new KafkaSchemaWorkload { Clients = 4, Keys = 1, ThinkMillis = 200 }],
     ]);
 
     /// <summary>A consumer group whose members come and go; in half of the seeds they write too, exactly once.</summary>

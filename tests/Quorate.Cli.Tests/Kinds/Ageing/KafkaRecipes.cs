@@ -98,6 +98,20 @@ internal static class KafkaRecipes
         Assert.NotEqual(first, await InitProducerAsync(client));
     }
 
+    [Recipe("kafka", "protocols/schema-registry.md#connect-a-client")]
+    public static async IAsyncEnumerable<Age> Schemas(RecipeClient client)
+    {
+        string id = await client.Connection.RegisterAsync("order");
+        foreach (Age age in Enum.GetValues<Age>())
+        {
+            yield return age;
+            Assert.Equal("order", await client.Connection.TitleOfAsync(id));
+            Assert.Equal(id, await client.Connection.RegisterAsync("order"));
+        }
+
+        await client.UntilAsync(async () => Assert.NotEqual(id, await client.Connection.RegisterAsync("refund")));
+    }
+
     [Recipe("kafka-plain", "protocols/kafka.md#change-data-capture-cdc")]
     public static async IAsyncEnumerable<Age> ChangeTopics(RecipeClient client)
     {

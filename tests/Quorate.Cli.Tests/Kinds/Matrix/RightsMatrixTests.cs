@@ -162,7 +162,7 @@ public sealed class RightsMatrixTests
             cluster.Settings =
             [
                 (SettingKeys.Labels, member), (SettingKeys.ListenAdminUrls, cluster.ClientUrl($"console {member}")),
-                (SettingKeys.KeyspaceListen, $"{kind.Name}={cluster.UrlOf(kind, member)},{Visitor.Sink}={sink}"),
+                (SettingKeys.KeyspaceListen, $"{cluster.ListenersOf(kind, member)},{Visitor.Sink}={sink}"),
                 (SettingKeys.EnableTraces, "true"), (SettingKeys.TraceAddress, "none"),
             ];
             return cluster.StartAsync([member], hasKindPorts: false);

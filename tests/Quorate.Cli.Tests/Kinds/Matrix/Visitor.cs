@@ -20,6 +20,8 @@ internal sealed class Visitor(KindCluster cluster, KindSample kind, string membe
 
     public bool IsUser => user is not null;
 
+    public UserLogin? Login => user;
+
     public string Name => user?.Name ?? "anonymous";
 
     public static string Base64(string text) => Convert.ToBase64String(Encoding.UTF8.GetBytes(text));

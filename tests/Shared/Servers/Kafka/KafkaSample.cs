@@ -4,6 +4,7 @@ using Quorate.Client.Calls;
 using Quorate.Core;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Apis;
+using Quorate.Kafka.Door.Registry;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
@@ -28,7 +29,11 @@ internal sealed class KafkaSample : KindSample
     public override IEnumerable<KindVerb> Verbs => KafkaApi.All.Select(static api => new KindVerb(
         api.Name,
         $"| {api.Name} |",
-        IsBeforeLogin: api.Name is "ApiVersions" or "SaslHandshake" or "SaslAuthenticate"));
+        IsBeforeLogin: api.Name is "ApiVersions" or "SaslHandshake" or "SaslAuthenticate"))
+        .Concat(RegistryApi.All.Select(static api => api.Name).Distinct()
+            .Select(static name => new KindVerb(name, $"| {name} |") { Page = "schema-registry.md" }));
+
+    public override string SideScheme => RegistryConnection.Scheme.Clear;
 
     public override IEnumerable<byte> CommandsWithoutFields => [NewProducer.Number];
 
@@ -191,6 +196,12 @@ internal sealed class KafkaSample : KindSample
     public override Task<bool> IsDeniedAsync(KindConnection connection, KindVerb verb) => connection.TryAsync(
         async open =>
         {
+            if (RegistryApi.All.FirstOrDefault(api => api.Name == verb.Name) is { } call)
+            {
+                string line = string.Join('/', call.Route.Split('/').Select(part => part is ['{', ..] ? "1" : part));
+                return (await open.CallRegistryAsync(line)).Status == 401;
+            }
+
             byte[] body = new byte[64];
             if (verb.Name == "Produce") { body[3] = 1; }
 

@@ -71,7 +71,7 @@ internal sealed partial class KindCluster(IReadOnlyList<KindSample> kinds, param
         await Task.WhenAll(names.Where(_running.ContainsKey).Select(name => _running[name].StopAsync()));
         foreach (string name in names)
         {
-            string ports = string.Join(',', kinds.Select(kind => $"{kind.Name}={UrlOf(kind, name)}"));
+            string ports = string.Join(',', kinds.Select(kind => ListenersOf(kind, name)));
             (SettingKey, string)[] settings =
             [
                 _servers.Founders(members), (SettingKeys.HeartbeatInterval, "50"), (SettingKeys.BcryptCost, "4"),
@@ -86,8 +86,15 @@ internal sealed partial class KindCluster(IReadOnlyList<KindSample> kinds, param
 
     public Task StopAsync(string member) => _running[member].StopAsync();
 
-    public KindConnection Connect(KindSample kind, string member) =>
-        new(PortOf(kind, member)) { Admin = user => Admin(member, kind, user) };
+    public KindConnection Connect(KindSample kind, string member) => new(PortOf(kind, member))
+    {
+        Admin = user => Admin(member, kind, user),
+        Side = kind.SideScheme is null ? null : new(PortOf(kind, $"{member} side")),
+    };
+
+    /// <summary>The entries of <c>--keyspace-listen</c> for the keyspace of a kind.</summary>
+    public string ListenersOf(KindSample kind, string member) => $"{kind.Name}={UrlOf(kind, member)}"
+        + (kind.SideScheme is { } side ? $",{kind.Name}={side}://127.0.0.1:{PortOf(kind, $"{member} side")}" : "");
 
     /// <summary>A client of a member's client port, for the keyspace of a kind or for the default one.</summary>
     public RpcClient Admin(string member, KindSample? kind = null, UserLogin? user = null) =>

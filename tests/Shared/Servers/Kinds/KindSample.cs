@@ -22,7 +22,11 @@ internal enum Answer
 /// <param name="Name">Its label <c>call</c> in metrics.</param>
 /// <param name="Row">Text of its row in docs/protocols/; null if the door knows it only to refuse it.</param>
 /// <param name="IsBeforeLogin">True if the protocol serves it to anonymous clients, so that they can log in.</param>
-internal sealed record KindVerb(string Name, string? Row, bool IsBeforeLogin = false);
+internal sealed record KindVerb(string Name, string? Row, bool IsBeforeLogin = false)
+{
+    /// <summary>The page with its row, if that is not the kind's reference.</summary>
+    public string? Page { get; init; }
+}
 
 /// <summary>
 /// The requests with which <c>KindContractTests</c> drives one kind. They use the keyspace as one list of
@@ -125,6 +129,9 @@ internal abstract class KindSample
 
     /// <summary>Sends a well-formed request of a verb. True if the server demands a login.</summary>
     public abstract Task<bool> IsDeniedAsync(KindConnection connection, KindVerb verb);
+
+    /// <summary>The scheme of the port for <see cref="KindConnection.Side"/>; null if the kind needs none.</summary>
+    public virtual string? SideScheme => null;
 
     /// <summary>Logs in on a new connection with the protocol's own means. False if the server refuses.</summary>
     public abstract Task<bool> LoginAsync(KindConnection connection, UserLogin user);

@@ -65,9 +65,15 @@ internal sealed class SaslLogin(KafkaSession session, KafkaKeyspace keyspace)
         if (answer is not null) { return new(StreamError.None, null, answer); }
         _mechanism = null;
         session.Audit(AuditEvent.Login, AuditClass.Session, StreamError.SaslAuthenticationFailed, _name);
-        long left = Math.Clamp(begun + FailureMilliseconds - keyspace.Node.Time.Milliseconds, 0, FailureMilliseconds);
-        await Task.Delay(TimeSpan.FromMilliseconds(left), keyspace.Node.Time, session.Gone).ConfigureAwait(false);
+        await DelayFailureAsync(keyspace, begun, session.Gone).ConfigureAwait(false);
         return new(StreamError.SaslAuthenticationFailed, "Wrong user name or password.", default);
+    }
+
+    /// <summary>Waits until a login that began at this time of the member's clock may learn of its failure.</summary>
+    public static Task DelayFailureAsync(KafkaKeyspace keyspace, long begun, CancellationToken gone)
+    {
+        long left = Math.Clamp(begun + FailureMilliseconds - keyspace.Node.Time.Milliseconds, 0, FailureMilliseconds);
+        return Task.Delay(TimeSpan.FromMilliseconds(left), keyspace.Node.Time, gone);
     }
 
     // Null: he is not right.

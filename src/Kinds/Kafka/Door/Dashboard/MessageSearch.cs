@@ -34,6 +34,7 @@ internal static class MessageSearch
         try
         {
             page = await SearchAsync(scans, limit, position == StreamPosition.Latest).ConfigureAwait(false);
+            await DecodeAsync(call, page, MaxPageBytes / limit).ConfigureAwait(false);
         }
         finally
         {
@@ -59,6 +60,19 @@ internal static class MessageSearch
         }
 
         return DashboardAnswer.Json(answer);
+    }
+
+    private static async Task DecodeAsync(StreamCall call, List<FoundMessage> page, int maxBytes)
+    {
+        using HttpClient? registry = call.ConnectToRegistry?.Invoke();
+        if (registry is null) { return; }
+        registry.DefaultRequestHeaders.ConnectionClose = false;
+        using var decoder = new RecordDecoder(call, registry, maxBytes);
+        foreach (FoundMessage message in page)
+        {
+            await decoder.DecodeAsync(message.Json, "key").ConfigureAwait(false);
+            await decoder.DecodeAsync(message.Json, "value").ConfigureAwait(false);
+        }
     }
 
     // The offsets are strings because JavaScript rounds large numbers.

@@ -31,11 +31,16 @@ internal sealed record StreamCall(
 
     /// <summary>True if the user is root or administers the keyspace.</summary>
     public bool IsAdministrator { get; init; }
+
+    /// <summary>Makes a client of the schema registry for the page's user. Default: null, there is none.</summary>
+    public Func<HttpClient>? ConnectToRegistry { get; init; }
 }
 
 /// <summary>The routes of the Streams page. Each is a Kafka client of this member's door.</summary>
 internal static class StreamRoutes
 {
+    private const int MaxSchemaBytes = 8 * 1024 * 1024;
+
     // Shorter than the 10 seconds for which the dashboard of 'quorate dev' waits for a member.
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(9);
 
@@ -112,6 +117,9 @@ internal static class StreamRoutes
             var call = new StreamCall(client, question, keyspace, node, door.Memory, time.Token)
             {
                 Choices = usable,
+                ConnectToRegistry = node.Level < FeatureLevel.FifthRelease
+                    ? null
+                    : () => HttpDoorClient.Connect<KafkaServer>(host, keyspace, request, MaxSchemaBytes),
                 IsAdministrator = session.IsRoot || session.Rights?.Administers(keyspace) == true,
             };
             return await serve(call).ConfigureAwait(false);

@@ -2,6 +2,7 @@ using System.Text;
 using Quorate.Core;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Registry;
 using Quorate.Kafka.Machine.Retention;
 using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
@@ -27,6 +28,9 @@ internal sealed class CommandAccess(AuthBook users)
     {
         [Produce.Number] = CommandRight.AnyUser,
         [ImportBatches.Number] = CommandRight.AnyUser,
+        [RegisterSchema.Number] = CommandRight.AnyUser,
+        [DeleteSchemas.Number] = CommandRight.AnyUser,
+        [ConfigureSubject.Number] = CommandRight.AnyUser,
         [NewProducer.Number] = CommandRight.AnyUser, // An id alone lets nobody write.
         [CreateTopic.Number] = new(AclOperation.Create, AclResource.Topic),
         [DeleteTopic.Number] = new(AclOperation.Delete, AclResource.Topic),

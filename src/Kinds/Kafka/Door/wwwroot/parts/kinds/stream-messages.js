@@ -12,6 +12,9 @@ const MaxRows = 500; // Older pages are dropped from the table.
 
 const idOf = (message) => `${message.partition}/${message.offset}`;
 
+// The field with the text of a key or a value, if the server has decoded it with its schema.
+const readable = (message, field) => (`${field}Decoded64` in message ? `${field}Decoded` : field);
+
 function timeOf(time) {
   const local = new Date(time - new Date(time).getTimezoneOffset() * 60_000);
   return Number.isNaN(local.getTime()) ? String(time ?? "") : local.toISOString().replace("T", " ").slice(0, -1);
@@ -70,8 +73,8 @@ export function Messages({ topic, numbers, query, stream }) {
     },
     { title: "Partition", cell: (one) => String(one.partition) },
     { title: "Timestamp", cell: (one) => "time" in one && html`<span class="name">${timeOf(one.time)}</span>` },
-    { title: "Key", cell: (one) => html`<${Preview} of=${one} field="key" />` },
-    { title: "Value", cell: (one) => html`<${Preview} of=${one} field="value" />`, isWide: true },
+    { title: "Key", cell: (one) => html`<${Preview} of=${one} field=${readable(one, "key")} />` },
+    { title: "Value", cell: (one) => html`<${Preview} of=${one} field=${readable(one, "value")} />`, isWide: true },
     { title: "Size", cell: (one) => size(one.valueBytes), isNumber: true, help: "Size of the value, uncompressed" },
   ];
   return html`
@@ -110,12 +113,20 @@ function noteOf({ partition, from, partitions }) {
     + "Read the messages again after the producer has committed or aborted it.";
 }
 
+function Decoded({ of, field }) {
+  const problem = of[`${field}Problem`];
+  if (problem) return html`<p class="warn">The ${field} was not decoded. ${visible(problem)}</p>`;
+  return `${field}Decoded64` in of
+    && html`<${Field} label=${`Decoded ${field}`} of=${of} field=${`${field}Decoded`} />`;
+}
+
 // A page has only the beginning of a large message, so an opened one is read again by itself.
 function Message({ first, topic, stream }) {
   const [of, setMessage] = useState(first);
   const [problem, setProblem] = useState("");
   useEffect(() => {
-    const isPartial = isCut(first, "key") || isCut(first, "value") || first.headers.some((one) => isCut(one, "value"));
+    const isPartial = first.isUndecoded || ["key", "value"].some((field) => isCut(first, readable(first, field)))
+      || first.headers.some((one) => isCut(one, "value"));
     if (!isPartial) return;
     stream.ask("messages", { topic, partition: first.partition, position: "offset", offset: first.offset, limit: 1 })
       .then(({ messages: [one] }) => one?.offset === first.offset && setMessage(one))
@@ -124,11 +135,15 @@ function Message({ first, topic, stream }) {
   const header = (field) => (row) => html`<${Content} of=${row} field=${field} />`;
   return html`<div class="key">
     ${problem && html`<p class="bad" role="alert">${visible(problem)}</p>`}
+    <${Decoded} of=${of} field="key" />
     <${Field} label="Key" of=${of} field="key" />
+    <${Decoded} of=${of} field="value" />
     <${Field} label="Value" of=${of} field="value" />
     ${of.headers.length > 0 && html`<${Table} label="Headers" rows=${of.headers.map((one, i) => ({ ...one, i }))}
       keyOf=${(row) => row.i}
       columns=${[{ title: "Header", cell: header("name") }, { title: "Value", cell: header("value") }]} />`}
-    <${Facts} of=${{ "Headers not shown": count(of.moreHeaders) }} />
+    <${Facts} of=${{
+      "Key schema": of.keySchema, "Value schema": of.valueSchema, "Headers not shown": count(of.moreHeaders),
+    }} />
   </div>`;
 }

@@ -1,0 +1,135 @@
+using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Registry;
+using Quorate.Kafka.Schemas;
+
+namespace Quorate.Kafka.Door.Registry;
+
+/// <summary>The calls that compare the schema of a request with the versions of a subject.</summary>
+internal static class SchemaChecks
+{
+    // An attempt fails only because another change of the subject has succeeded.
+    private const int MaxAttempts = 100;
+
+    public static async ValueTask RegisterAsync(RegistryCall call)
+    {
+        for (int attempt = 1; !await TryRegisterAsync(call).ConfigureAwait(false); attempt++)
+        {
+            if (attempt == MaxAttempts) { throw RegistryException.Unavailable(); }
+            await call.RefreshAsync().ConfigureAwait(false);
+        }
+    }
+
+    public static async ValueTask LookUpAsync(RegistryCall call)
+    {
+        List<SubjectVersion> versions = SchemaReads.VersionsOf(call);
+        SubjectVersion found = await FindAsync(call, versions).ConfigureAwait(false)
+            ?? throw new RegistryException(RegistryError.SchemaNotFound, "Schema not found");
+        await SchemaReads.ReplyAsync(call, found.Id, found).ConfigureAwait(false);
+    }
+
+    public static async ValueTask CheckAsync(RegistryCall call)
+    {
+        call.Demand(call.Subject);
+        var settings = SubjectSettings.Effective(call.View, call.Subject);
+        IEnumerable<SubjectVersion> versions = SchemaQueries.Versions(call.View, call.Subject);
+        SubjectVersion[] compared = call.Version switch
+        {
+            0 => [.. settings.Compared(versions)],
+            SubjectVersion.Latest => [.. settings.Compared(versions).Take(1)],
+            _ => [SchemaReads.VersionOf(call)],
+        };
+        SentSchema sent = await SentSchema.ReadAsync(call).ConfigureAwait(false);
+        List<string> problems = await ProblemsAsync(call, sent, settings, compared).ConfigureAwait(false);
+        call.Json.WriteStartObject();
+        call.Json.WriteBoolean("is_compatible", problems.Count == 0);
+        if (call.Flag("verbose"))
+        {
+            call.Json.WriteStartArray("messages");
+            problems.ForEach(call.Json.WriteStringValue);
+            call.Json.WriteEndArray();
+        }
+
+        call.Json.WriteEndObject();
+    }
+
+    private static async ValueTask<bool> TryRegisterAsync(RegistryCall call)
+    {
+        call.Demand(call.Subject, AclOperation.Write);
+        SentSchema sent = await SentSchema.ReadAsync(call).ConfigureAwait(false);
+        var command = new RegisterSchema(
+            call.Subject, sent.Stored, Math.Max(0, call.Body.Number("id") ?? 0),
+            Math.Max(0, call.Body.Number("version") ?? 0));
+        List<SubjectVersion> versions = [.. SchemaQueries.Versions(call.View, call.Subject)];
+        if (versions.FindLast(command.IsMetBy) is { } known) { return Reply(known.Id, known.Number); }
+        if (SubjectSettings.Effective(call.View, call.Subject) is { Mode: SubjectSettings.ReadWrite } settings)
+        {
+            SubjectVersion[] compared = [.. settings.Compared(versions)];
+            if (await ProblemsAsync(call, sent, settings, compared).ConfigureAwait(false) is [_, ..] problems)
+            {
+                throw new RegistryException(
+                    RegistryError.Incompatible,
+                    $"Schema being registered is incompatible with an earlier schema for subject \"{call.Subject}\" "
+                    + $"at the level {settings.Level}. {string.Join(' ', problems)}");
+            }
+
+            command = command with { CheckedLevel = settings.Level, CheckedIds = [.. compared.Select(one => one.Id)] };
+        }
+
+        RegistryReply reply = await call.ProposeAsync(command.Write).ConfigureAwait(false);
+        return reply.Error != RegistryError.Stale && Reply(reply.Numbers[0], reply.Numbers[1]);
+
+        bool Reply(int id, int version)
+        {
+            call.Details.AddRange(new("id", id), new("version", version));
+            call.Json.WriteStartObject();
+            call.Json.WriteNumber("id", id);
+            if (call.Head.Header("confluent-accept-unknown-properties") is not null)
+            {
+                call.Json.WriteNumber("version", version);
+                call.Json.WriteString("guid", command.Schema.Fingerprint);
+            }
+
+            call.Json.WriteEndObject();
+            return true;
+        }
+    }
+
+    // A serializer derives its text from generated code, so it may differ in form from the file that was registered.
+    private static async ValueTask<SubjectVersion?> FindAsync(RegistryCall call, List<SubjectVersion> versions)
+    {
+        SentSchema sent = await SentSchema.ReadAsync(call, call.Flag("deleted")).ConfigureAwait(false);
+        if (versions.FindLast(one => one.Fingerprint == sent.Stored.Fingerprint) is { } same) { return same; }
+        HashSet<StoredReference> references = [.. sent.Stored.References];
+        foreach (SubjectVersion version in Enumerable.Reverse(versions))
+        {
+            Schema other = await new SchemaLoader(call, sent.Bytes).LoadAsync(version.Id).ConfigureAwait(false);
+            if (other.Type == sent.Parsed.Type && references.SetEquals(SchemaReads.Find(call, version.Id).References)
+                && await call.ComputeAsync(() => other.Normalized == sent.Parsed.Normalized).ConfigureAwait(false))
+            {
+                return version;
+            }
+        }
+
+        return null;
+    }
+
+    // Returns the problems with the newest version that has any.
+    private static async ValueTask<List<string>> ProblemsAsync(
+        RegistryCall call, SentSchema sent, SubjectSettings settings, SubjectVersion[] compared)
+    {
+        foreach (SubjectVersion version in compared.Where(one => one.Fingerprint != sent.Stored.Fingerprint))
+        {
+            Schema old = await new SchemaLoader(call, sent.Bytes).LoadAsync(version.Id).ConfigureAwait(false);
+            List<string> problems = await call.ComputeAsync<List<string>>(() =>
+            [
+                .. (settings.ChecksBackward ? sent.Parsed.ProblemsReading(old) : [])
+                    .Select(problem => $"The new schema cannot read version {version.Number}: {problem}"),
+                .. (settings.ChecksForward ? old.ProblemsReading(sent.Parsed) : [])
+                    .Select(problem => $"Version {version.Number} cannot read the new schema: {problem}"),
+            ]).ConfigureAwait(false);
+            if (problems.Count > 0) { return problems; }
+        }
+
+        return [];
+    }
+}

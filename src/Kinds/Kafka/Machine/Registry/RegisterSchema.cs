@@ -1,0 +1,130 @@
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.Kafka.Machine.Access;
+
+namespace Quorate.Kafka.Machine.Registry;
+
+/// <summary>Adds a version to a subject, if the door's check still applies. The reply has the id and version.</summary>
+/// <param name="Subject">The subject.</param>
+/// <param name="Schema">The schema.</param>
+/// <param name="Id">The id that the client demands, or 0.</param>
+/// <param name="Version">The version that the client demands, or 0.</param>
+public sealed record RegisterSchema(string Subject, StoredSchema Schema, int Id, int Version)
+{
+    internal const byte Number = 0x70;
+
+    private const int MaxVersions = 10_000;
+
+    // Lower ids are left to imports. A registry that imports ours can continue above them.
+    private const int FirstId = 10_000_000;
+    private const int IdCount = 2_000_000_000;
+
+    /// <summary>The compatibility level that the door has checked. It is empty without a check.</summary>
+    public string CheckedLevel { get; init; } = "";
+
+    /// <summary>The ids of the schemas with which the door has compared this one.</summary>
+    public ImmutableArray<int> CheckedIds { get; init; } = [];
+
+    /// <summary>True if a version exists that makes the command unnecessary.</summary>
+    public bool IsMetBy(SubjectVersion version) => !version.IsDeleted && version.Fingerprint == Schema.Fingerprint
+        && (Id == 0 || Id == version.Id) && (Version == 0 || Version == version.Number);
+
+    /// <summary>Writes the command.</summary>
+    public void Write(ByteWriter to)
+    {
+        to.U8(Number);
+        to.Text(Subject);
+        to.Raw(Schema.Encode());
+        to.VarUInt((ulong)Id);
+        to.VarUInt((ulong)Version);
+        to.Text(CheckedLevel);
+        foreach (int id in CheckedIds) { to.VarInt(id); }
+    }
+
+    internal static RegistryReply Apply(ref ByteReader from, StreamState state)
+    {
+        var command = new RegisterSchema(
+            from.Text(), StoredSchema.Read(ref from), from.Count(int.MaxValue), from.Count(int.MaxValue))
+        {
+            CheckedLevel = from.Text(),
+            CheckedIds = RegistryReply.ReadNumbers(ref from),
+        };
+        return from.AtEnd && SubjectNames.IsValid(command.Subject) && command.Schema.IsValid
+            ? RegistryReply.Authorize(state, AclOperation.Write, command.Subject) ?? command.Run(state)
+            : RegistryReply.Malformed;
+    }
+
+    private static RegistryReply Refuse(string message) => new(RegistryError.NotPermitted, message);
+
+    private RegistryReply Run(StreamState state)
+    {
+        IStoreWriter store = state.Store;
+        List<SubjectVersion> versions = [.. SchemaQueries.Versions(store, Subject)];
+        if (versions.FindLast(IsMetBy) is { } known) { return RegistryReply.Of(known.Id, known.Number); }
+        int last = versions.Count == 0 ? 0 : versions[^1].Number;
+        if (Objection(store, versions, last) is { } refusal) { return refusal; }
+        if (state.IsFull) { return RegistryReply.NoSpace; }
+
+        int? firstId = SchemaQueries.IdOf(store, Schema.Fingerprint);
+        (int id, int number) = (Id > 0 ? Id : firstId ?? DeriveId(store), Version > 0 ? Version : last + 1);
+        if (firstId is null) { store.Put(SchemaRows.Id(Schema.Fingerprint), SchemaRows.Number(id)); }
+        store.Put(SchemaRows.Schema(id), Schema.Encode());
+        foreach (StoredReference one in Schema.References)
+        {
+            store.Put(SchemaRows.Referrer(one.Subject, one.Version, id), []);
+        }
+
+        new SubjectVersion(Subject, number, id, Schema.Fingerprint, IsDeleted: false).Put(store);
+        return RegistryReply.Of(id, number);
+    }
+
+    private RegistryReply? Objection(IStoreReader store, List<SubjectVersion> versions, int last)
+    {
+        var settings = SubjectSettings.Effective(store, Subject);
+        if (settings.Mode == SubjectSettings.ReadOnly) { return RegistryReply.ReadOnly; }
+        bool imports = settings.Mode == SubjectSettings.Import;
+        if (imports != (Id > 0))
+        {
+            return Refuse(imports
+                ? "The mode is IMPORT. Give the schema an id, or set the mode READWRITE."
+                : "Only the mode IMPORT accepts an id. Remove the id, or set that mode.");
+        }
+
+        bool isChecked = imports || (settings.Level == CheckedLevel
+            && settings.Compared(versions).Select(static one => one.Id).SequenceEqual(CheckedIds));
+        if (!isChecked || Schema.References.Any(one => SchemaQueries.Resolve(store, one) is not { IsDeleted: false }))
+        {
+            return new(RegistryError.Stale, "");
+        }
+
+        if (versions.Count >= MaxVersions || last == int.MaxValue)
+        {
+            return Refuse("The subject has reached its limit of versions. Delete some of them permanently.");
+        }
+
+        if (!imports)
+        {
+            return Version == 0 || Version == last + 1
+                ? null
+                : new(RegistryError.InvalidSchema, $"The subject's next version is {last + 1}, not {Version}.");
+        }
+
+        return IsOfAnother(store, Id) ? Refuse($"The id {Id} belongs to another schema, and is never used again.")
+            : versions.Exists(one => one.Number == Version && one.Id != Id)
+                ? Refuse($"Version {Version} of the subject has another id.")
+            : null;
+    }
+
+    // A counter would start again after a restore, or in a new keyspace of the same name.
+    private int DeriveId(IStoreReader store)
+    {
+        int place = (int)(BinaryPrimitives.ReadUInt64LittleEndian(Schema.Fingerprint.ToByteArray()) % IdCount);
+        while (IsOfAnother(store, FirstId + place)) { place = (place + 1) % IdCount; }
+        return FirstId + place;
+    }
+
+    private bool IsOfAnother(IStoreReader store, int id) =>
+        store.TryGet(SchemaRows.Schema(id), out ReadOnlySpan<byte> value)
+        && !value.StartsWith(Schema.Fingerprint.ToByteArray());
+}
