@@ -9,7 +9,7 @@ public static class QuorateBuilderExtensions
     private const int MaxMembers = 7;
 
     private static readonly string[] Endpoints =
-        ["etcd", "redis", "kafka", "s3", "dynamodb", "amqp", "aws", "console", "peer"];
+        ["etcd", "redis", "kafka", "s3", "dynamodb", "amqp", "aws", "registry", "console", "peer"];
 
     /// <summary>
     /// Adds a cluster of one member, which runs the <c>quorate</c> tool from the PATH on loopback addresses. Its data
@@ -133,6 +133,11 @@ public static class QuorateBuilderExtensions
     public static IResourceBuilder<QuorateProtocolResource> AddKafka(
         this IResourceBuilder<QuorateResource> builder, [ResourceName] string name) =>
         AddProtocol(builder, name, "kafka");
+
+    /// <summary>Adds a connection string for the schema registry, in the form <c>http://HOST:PORT,...</c>.</summary>
+    public static IResourceBuilder<QuorateProtocolResource> AddSchemaRegistry(
+        this IResourceBuilder<QuorateResource> builder, [ResourceName] string name) =>
+        AddProtocol(builder, name, "registry");
 
     /// <summary>Adds a connection string for S3 clients, in the form <c>http://HOST:PORT,...</c>.</summary>
     public static IResourceBuilder<QuorateProtocolResource> AddS3(

@@ -19,6 +19,7 @@ internal sealed record DoorPlace(IPEndPoint Clients, IPEndPoint Door);
 /// <param name="DynamoDb">By clients of DynamoDB.</param>
 /// <param name="Amqp">By clients of AMQP and SQS.</param>
 /// <param name="Aws">By clients of all AWS services.</param>
+/// <param name="Registry">By clients of the schema registry.</param>
 /// <remarks>
 /// Everything from 127.0.0.1 to 127.255.255.254 is this machine, and connections are made from 127.0.0.1. So each node has an address of its own, whose ports nobody takes while it is
 /// down, and clusters in other tests and processes are never in the way. macOS has only 127.0.0.1, so there
@@ -26,12 +27,12 @@ internal sealed record DoorPlace(IPEndPoint Clients, IPEndPoint Door);
 /// </remarks>
 internal sealed record NodePlace(
     IPEndPoint Peers, DoorPlace Etcd, DoorPlace Redis, DoorPlace Kafka, DoorPlace S3, DoorPlace DynamoDb,
-    DoorPlace Amqp, DoorPlace Aws)
+    DoorPlace Amqp, DoorPlace Aws, DoorPlace Registry)
 {
     // Below those that systems give out by themselves: a program that listens on all addresses is seldom here.
     private const int LeastPort = 10_000;
     private const int MostPort = 32_000;
-    private const int PortsPerNode = 15;
+    private const int PortsPerNode = 17;
 
     private static int _portsGiven = RandomNumberGenerator.GetInt32(MostPort - LeastPort);
 
@@ -54,7 +55,7 @@ internal sealed record NodePlace(
             if (places.SelectMany(static place => place.All()).All(MachineProbe.IsFree)) { return places; }
         }
 
-        throw new IOException("no free ports were found on 127.0.0.0/8; a test cluster needs 15 ports per node");
+        throw new IOException("no free ports were found on 127.0.0.0/8; a test cluster needs 17 ports per node");
     }
 
     private static NodePlace[] OnOwnAddresses(int nodes)
@@ -74,7 +75,7 @@ internal sealed record NodePlace(
 
     private static NodePlace At(IPAddress address, int port)
     {
-        return new(new(address, port), Door(1), Door(3), Door(5), Door(7), Door(9), Door(11), Door(13));
+        return new(new(address, port), Door(1), Door(3), Door(5), Door(7), Door(9), Door(11), Door(13), Door(15));
 
         DoorPlace Door(int offset) => new(new(address, port + offset), new(address, port + offset + 1));
     }
@@ -82,6 +83,7 @@ internal sealed record NodePlace(
     private IPEndPoint[] All() =>
     [
         Peers,
-        .. new[] { Etcd, Redis, Kafka, S3, DynamoDb, Amqp, Aws }.SelectMany(one => new[] { one.Clients, one.Door }),
+        .. new[] { Etcd, Redis, Kafka, S3, DynamoDb, Amqp, Aws, Registry }
+            .SelectMany(one => new[] { one.Clients, one.Door }),
     ];
 }

@@ -96,6 +96,12 @@ public sealed class TestCluster : IAsyncDisposable
         ? [.. _places.Select(static place => new Uri($"http://{place.Aws.Clients}"))]
         : throw NotServed(nameof(TestClusterOptions.Aws));
 
+    /// <summary>The value of <c>schema.registry.url</c>: the URLs of all nodes, separated by commas.</summary>
+    /// <exception cref="InvalidOperationException"><see cref="TestClusterOptions.Kafka"/> is not set.</exception>
+    public string SchemaRegistryUrls => _options.Kafka
+        ? string.Join(',', _places.Select(static place => $"http://{place.Registry.Clients}"))
+        : throw NotServed(nameof(TestClusterOptions.Kafka));
+
     /// <summary>The combined log of all nodes, for diagnosing a failed test.</summary>
     public string Log => _log.ToString();
 
@@ -304,6 +310,7 @@ public sealed class TestCluster : IAsyncDisposable
     {
         if (_options.Redis) { yield return Served("redis", place.Redis); }
         if (_options.Kafka) { yield return Served("kafka", place.Kafka); }
+        if (_options.Kafka) { yield return ("kafka", DoorTable.RegistryScheme, place.Registry); }
         if (_options.S3) { yield return Served("s3", place.S3); }
         if (_options.DynamoDb) { yield return Served("dynamodb", place.DynamoDb); }
         if (_options.Amqp) { yield return Served("amqp", place.Amqp); }

@@ -39,6 +39,7 @@ public sealed class AspireTests : IDisposable
         var db = builder.AddQuorate("db").WithExecutable(ServerProcess.Binary).WithMembers(3);
         var (redis, kafka, s3, tables) = (db.AddRedis("r"), db.AddKafka("k"), db.AddS3("s"), db.AddDynamoDb("t"));
         var (amqp, sqs, aws) = (db.AddAmqp("queues"), db.AddSqs("q"), db.AddAws("all"));
+        var registry = db.AddSchemaRegistry("schemas");
         builder.AddExecutable("waiter", "sleep", ".", "600").WithReference(redis).WaitFor(redis);
         await using DistributedApplication app = builder.Build();
         await app.StartAsync(Stop);
@@ -55,6 +56,7 @@ public sealed class AspireTests : IDisposable
         Assert.Equal(1, await cache.GetDatabase().StringIncrementAsync("count"));
         Assert.Matches("ListAllMyBucketsResult", await http.GetStringAsync((await AddressesAsync(s3))[1], Stop));
         Assert.Matches("ListAllMyBuckets", await http.GetStringAsync(Assert.Single(await AddressesAsync(aws)), Stop));
+        Assert.Equal("[]", await http.GetStringAsync($"{(await AddressesAsync(registry))[1]}/subjects", Stop));
         using var list = new StringContent("{}") { Headers = { { "X-Amz-Target", "DynamoDB_20120810.ListTables" } } };
         using HttpResponseMessage names = await http.PostAsync((await AddressesAsync(tables))[2], list, Stop);
         Assert.Matches("TableNames", await names.Content.ReadAsStringAsync(Stop));

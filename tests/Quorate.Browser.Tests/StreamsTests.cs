@@ -91,5 +91,21 @@ public sealed class StreamsTests(Site site)
 
     private static ILocator Cell(ILocator table, string row, string column) => table.GetByRole(AriaRole.Row).Filter(new() { HasText = row }).Locator($"[data-title='{column}']");
 
+    [Fact]
+    public Task A_record_with_a_schema_is_shown_as_text() => site.SeeAsync("streams", async page =>
+    {
+        using var http = new HttpClient { BaseAddress = new(site.RegistryUrl) };
+        using StringContent mode = new("""{"mode":"IMPORT"}"""), schema = new("""{"id":1,"schema":"\"string\""}""");
+        await http.PutAsync("mode/notes-value", mode);
+        (await http.PostAsync("subjects/notes-value/versions", schema)).EnsureSuccessStatusCode();
+        Stream("\0\0\0\0\u0001\u0010<i>a</i>\n", "produce", "notes");
+        await page.GetByRole(AriaRole.Link, new() { Name = "notes" }).ClickAsync();
+        ILocator messages = page.GetByRole(AriaRole.Table, new() { Name = "Messages of notes" });
+        await Expect(messages.Locator("[data-title='Value']")).ToHaveTextAsync("\"<i>a</i>\"");
+        await messages.GetByRole(AriaRole.Link).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Group, new() { Name = "Decoded value" })).ToHaveTextAsync("\"<i>a</i>\"");
+        await Expect(messages).ToContainTextAsync("Avro schema 1");
+    });
+
     private string Stream(string? input, params string[] words) => Tool.Run(ServerProcess.Binary, ["stream", .. words, "--endpoints", site.KafkaPort], input).Succeeded();
 }

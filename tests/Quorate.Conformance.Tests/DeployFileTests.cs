@@ -34,7 +34,7 @@ public sealed class DeployFileTests
     // ChartPodTests and the part "kubernetes" of .ci/soak run the chart. These tests only render it.
     [Theory]
     [InlineData("replicas=3")]
-    [InlineData("secure=true,amqpPort=5671,awsPort=4566")]
+    [InlineData("secure=true,amqpPort=5671,awsPort=4566,registryPort=8081")]
     [InlineData("join=true,joinSecret=login")] // Values of chart 0.1.0.
     [InlineData("replicas=1,redisPort=0,kafkaPort=19092,s3Port=9000,dashboardPort=0,storage.className=fast")]
     [InlineData("replicas=1,dynamodbPort=8000,amqpPort=5672")]

@@ -25,6 +25,7 @@ s3Port:                # closed; usually 9000
 dynamodbPort:          # closed; usually 8000
 amqpPort:              # closed; usually 5672, or 5671 with TLS; also for SQS
 awsPort:               # closed; usually 4566; for S3, SQS, SNS and DynamoDB together
+registryPort:          # closed; usually 8081; for the schema registry
 dashboardPort:         # 2378, for the console
 
 # A Secret with tls.crt, tls.key and ca.crt. The certificate must cover *.NAME-members.NAMESPACE.svc.

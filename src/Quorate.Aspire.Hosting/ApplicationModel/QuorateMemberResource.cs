@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 namespace Aspire.Hosting.ApplicationModel;
 
 /// <summary>
-/// One server process. Its endpoints are named etcd, redis, kafka, s3, dynamodb, amqp, aws, console and peer.
+/// One server process. Its endpoints are named etcd, redis, kafka, s3, dynamodb, amqp, aws, registry, console and peer.
 /// </summary>
 public sealed class QuorateMemberResource : ExecutableResource
 {
@@ -38,6 +38,7 @@ public sealed class QuorateMemberResource : ExecutableResource
         "--dynamodb-listen", Address("dynamodb"),
         "--amqp-listen", Address("amqp"),
         "--aws-listen", Address("aws"),
+        "--schema-registry-listen", Address("registry"),
         "--listen-admin-urls", Url("console"), "--admin-actions", "--allow-reset",
         "--listen-peer-urls", Url("peer"),
         "--initial-cluster",

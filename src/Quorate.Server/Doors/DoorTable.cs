@@ -13,6 +13,7 @@ using Quorate.DynamoDb.Door;
 using Quorate.Etcd.Door;
 using Quorate.Host;
 using Quorate.Kafka.Door;
+using Quorate.Kafka.Door.Registry;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Node.Tls;
@@ -52,6 +53,12 @@ internal static class DoorTable
     /// <summary>Of all URLs that open a port for a keyspace.</summary>
     public static ImmutableArray<UrlScheme> Schemes { get; } =
         [UrlScheme.Http, .. Kinds.All.SelectMany(static kind => kind.Schemes), AwsDoor.Scheme];
+
+    /// <summary>The scheme of <c>--schema-registry-listen</c>.</summary>
+    public static UrlScheme RegistryScheme => RegistryConnection.Scheme;
+
+    /// <summary>The keyspace that this flag serves.</summary>
+    public static string RegistryKeyspace => Kinds.Find(RegistryScheme)!.Name;
 
     /// <summary>Makes the kinds of one server.</summary>
     public static DoorKinds NewKinds() =>

@@ -26,6 +26,7 @@ internal static class MemberPorts
             : key == SettingKeys.ReadListen ? (Purpose.Client, "read")
             : keyspace.Length == 0 ? (Purpose.Client, "client")
             : url.Scheme == AwsDoor.Scheme ? (Purpose.Client, $"AWS ({keyspace})")
+            : url.Scheme == DoorTable.RegistryScheme ? (Purpose.Client, "schema registry")
             : (Purpose.Client, DoorTable.Kinds.Find(url.Scheme)?.Title ?? "keyspace");
         TlsSettings tls = purpose == Purpose.Peer ? settings.PeerTls : settings.ClientTls;
         return new MemberPort

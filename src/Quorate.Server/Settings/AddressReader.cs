@@ -64,7 +64,7 @@ internal sealed class AddressReader(SettingReader values, List<string> problems)
     /// <summary>Reads the flag of each kind, and then <c>--keyspace-listen</c>.</summary>
     public ImmutableArray<KeyspaceListen> KeyspaceListens() =>
     [
-        .. DoorTable.Kinds.All.Select(KindListen).OfType<KeyspaceListen>(),
+        .. DoorTable.Kinds.All.Select(KindListen).Append(RegistryListen()).OfType<KeyspaceListen>(),
         .. Listener(SettingKeys.AwsListen, AwsDoor.Scheme) is { } shared ? AwsPorts.ListensAt(shared) : [],
         .. Entries(SettingKeys.KeyspaceListen, (raw, text) => OfKeyspace(raw, text, name =>
             DoorTable.Kinds.All.FirstOrDefault(kind => kind.Name == name) is { } kind ? new(kind.Schemes[0]) : null)),
@@ -88,7 +88,9 @@ internal sealed class AddressReader(SettingReader values, List<string> problems)
             return advertised;
         });
 
-        AddressForm FormOf(string name) => Like(unmatched.Where(l => l.Keyspace == name).Select(static l => l.Url));
+        // The schema registry advertises no address.
+        AddressForm FormOf(string name) => Like(
+            unmatched.Where(l => l.Keyspace == name && l.Url.Scheme != DoorTable.RegistryScheme).Select(l => l.Url));
     }
 
     // The header quorate-read has the same levels, but its grammar is part of the protocol and has fewer durations.
@@ -104,6 +106,11 @@ internal sealed class AddressReader(SettingReader values, List<string> problems)
     private KeyspaceListen? KindListen(DoorKind kind) =>
         Listener(SettingKeys.KindListens[kind.Name], kind.Schemes[0]) is { } url
             ? new(kind.Name, url) { IsMade = true }
+            : null;
+
+    private KeyspaceListen? RegistryListen() =>
+        Listener(SettingKeys.SchemaRegistryListen, DoorTable.RegistryScheme) is { } url
+            ? new(DoorTable.RegistryKeyspace, url) { IsMade = true }
             : null;
 
     private ServerUrl? Listener(SettingKey key, UrlScheme scheme)

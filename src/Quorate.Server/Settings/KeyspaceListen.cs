@@ -24,6 +24,7 @@ internal sealed record KeyspaceListen(string Keyspace, ServerUrl Url)
 
     /// <summary>The setting that a listener came from.</summary>
     public SettingKey Key => IsMade && IsShared ? SettingKeys.AwsListen
+        : IsMade && Url.Scheme == DoorTable.RegistryScheme ? SettingKeys.SchemaRegistryListen
         : IsMade && SettingKeys.KindListens.TryGetValue(Keyspace, out SettingKey? key) ? key
         : SettingKeys.KeyspaceListen;
 

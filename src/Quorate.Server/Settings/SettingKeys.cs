@@ -63,6 +63,11 @@ internal static class SettingKeys
         "The address that serves S3, SQS, SNS and DynamoDB clients together, for example `127.0.0.1:4566`. It serves "
         + "the keyspaces `s3`, `amqp` and `dynamodb`, which the server creates if they do not exist.");
 
+    public static readonly SettingKey SchemaRegistryListen = new(
+        "schema-registry-listen", "address", "none",
+        "The address that serves Confluent's schema registry API, for example `127.0.0.1:8081`. It serves the "
+        + "keyspace `kafka`, which the server creates if it does not exist.");
+
     /// <summary>The other flags of the kinds.</summary>
     public static readonly ImmutableArray<(KindSetting Setting, SettingKey Key)> OfKinds =
     [
@@ -624,7 +629,7 @@ internal static class SettingKeys
             "Client listeners",
             [
                 ListenClientUrls, AdvertiseClientUrls,
-                .. DoorTable.Kinds.All.Select(static kind => KindListens[kind.Name]), AwsListen,
+                .. DoorTable.Kinds.All.Select(static kind => KindListens[kind.Name]), AwsListen, SchemaRegistryListen,
                 KeyspaceListen, KeyspaceAdvertise,
                 .. OfKinds.Select(static one => one.Key), ReadListen, ListenClientHttpUrls, AllowPlaintext,
             ]),

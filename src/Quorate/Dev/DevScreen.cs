@@ -65,6 +65,7 @@ internal sealed class DevScreen
                 .. DoorTable.Kinds.All.Select(
                     (kind, i) => Row(kind.Protocols, node => addresses.Advertised(node.KindPorts[i].Port))),
                 Row("AWS (all)", node => addresses.Advertised(node.AwsPort)),
+                Row("schemas", node => addresses.Advertised(node.RegistryPort)),
                 Row("process", static node => node.Pid.ToString(CultureInfo.InvariantCulture)),
             ]);
         Line("");

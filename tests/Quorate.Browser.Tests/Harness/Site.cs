@@ -39,6 +39,9 @@ public sealed partial class Site : IAsyncDisposable
     /// <summary>Where Kafka's clients do.</summary>
     public string KafkaPort => KafkaOfFirstNode().Match(_dev!.Log).Groups["port"].Value;
 
+    /// <summary>The first node's schema registry.</summary>
+    public string RegistryUrl => $"http://{RegistryOfFirstNode().Match(_dev!.Log).Groups["address"].Value}";
+
     /// <summary>The first node's DynamoDB endpoint.</summary>
     public string DynamoDbUrl => DynamoDbOfFirstNode().Match(_dev!.Log).Groups["url"].Value;
 
@@ -228,6 +231,9 @@ public sealed partial class Site : IAsyncDisposable
 
     [GeneratedRegex(@"kcat -P -b (?<port>\S+)")]
     private static partial Regex KafkaOfFirstNode();
+
+    [GeneratedRegex(@"schemas +(?<address>\S+)")]
+    private static partial Regex RegistryOfFirstNode();
 
     [GeneratedRegex(@"aws dynamodb .*--endpoint-url (?<url>\S+)")]
     private static partial Regex DynamoDbOfFirstNode();

@@ -196,6 +196,11 @@ public sealed class TestClusterTests(ITestOutputHelper output)
             Assert.Equal(cluster.KafkaServers.Split(','), Told());
         }
 
+        using var http = new HttpClient();
+        await Assert.AllAsync(
+            cluster.SchemaRegistryUrls.Split(','),
+            async url => Assert.Equal("[]", await http.GetStringAsync(new Uri($"{url}/subjects"), Stop)));
+
         const string Patience = ",asyncTimeout=60000,connectRetry=10";
         await using ConnectionMultiplexer redis = await ConnectionMultiplexer.ConnectAsync(cluster.RedisServers + Patience);
         Assert.True(await redis.GetDatabase().StringSetAsync("greeting", "hello"));

@@ -40,7 +40,7 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{- $ports = dict }}
 {{- range (first .spec.template.spec.containers).ports }}{{ $_ := set $ports .name .containerPort }}{{ end }}
 {{- end }}
-{{- range $name := list "redis" "kafka" "s3" "dynamodb" "amqp" "aws" "dashboard" }}
+{{- range $name := list "redis" "kafka" "s3" "dynamodb" "amqp" "aws" "registry" "dashboard" }}
 {{- $port := index $.Values (print $name "Port") }}
 {{- if kindIs "invalid" $port }}{{ $port = get $ports $name }}{{ end }}
 {{- if $port }}
@@ -83,7 +83,7 @@ secret:
 {{- $usual := dict
   "redis" 6379 "rediss" 6379 "redis+cluster" 7000 "rediss+cluster" 7000 "redis+sentinel" 26379 "rediss+sentinel" 26379
   "kafka" 9092 "kafkas" 9092 "s3" 9000 "s3s" 9000 "dynamodb" 8000 "dynamodbs" 8000 "amqp" 5672 "amqps" 5671
-  "aws" 4566 "awss" 4566 }}
+  "aws" 4566 "awss" 4566 "schema-registry" 8081 "schema-registrys" 8081 }}
 {{- $ports := dict }}
 {{- range splitList "," (get (.Values.environment | default dict) "QUORATE_KEYSPACE_LISTEN") }}
 {{- $entry := splitList "=" (trim . | lower | trimSuffix "/") }}
@@ -93,7 +93,7 @@ secret:
 {{- $port := regexFind ":[0-9]+$" $address | trimPrefix ":" | default (get $usual $scheme) | toString | atoi }}
 {{- /* An address without a host is a loopback address too. */}}
 {{- $isLocal := regexMatch "^(localhost|127\\.[0-9.]+|\\[::1\\]|[0-9]*)(:[0-9]+)?$" $address }}
-{{- $hasTls := and (gt (len $url) 1) (regexMatch "^(http|redis|kafka|s3|dynamodb|amqp|aws)s" $scheme) }}
+{{- $hasTls := and (gt (len $url) 1) (regexMatch "^(http|redis|kafka|s3|dynamodb|amqp|aws|schema-registry)s" $scheme) }}
 {{- if and $.Values.secure (not $isLocal) (not $hasTls) }}
 {{- fail (printf "With secure=true, %s in QUORATE_KEYSPACE_LISTEN needs a TLS scheme, such as rediss or https." .) }}
 {{- end }}

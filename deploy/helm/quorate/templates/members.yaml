@@ -26,6 +26,9 @@
 {{- end }}
 {{- with $ports.amqp }}{{ $_ := set $variables "QUORATE_AMQP_LISTEN" (print "amqp" $s "://0.0.0.0:" .) }}{{ end }}
 {{- with $ports.aws }}{{ $_ := set $variables "QUORATE_AWS_LISTEN" (print "aws" $s "://0.0.0.0:" .) }}{{ end }}
+{{- with $ports.registry }}
+{{- $_ := set $variables "QUORATE_SCHEMA_REGISTRY_LISTEN" (print "schema-registry" $s "://0.0.0.0:" .) }}
+{{- end }}
 {{- with $ports.dashboard }}
 {{- $_ := set $variables "QUORATE_LISTEN_ADMIN_URLS" (print $scheme "://0.0.0.0:" .) }}
 {{- end }}

@@ -103,6 +103,9 @@ internal sealed class DevAddresses
             arguments.AddRange(["--keyspace-listen", $"{kind.Name}=aws://{HostOf(_listen)}:{ports.Aws}"]);
         }
 
+        arguments.AddRange(["--schema-registry-listen", $"{HostOf(Bound[0])}:{ports.Registry}"]);
+        string registry = $"{DoorTable.RegistryScheme.Clear}://{HostOf(_listen)}:{ports.Registry}";
+        if (Bound.Length > 1) { arguments.AddRange(["--keyspace-listen", $"{DoorTable.RegistryKeyspace}={registry}"]); }
         return arguments;
     }
 

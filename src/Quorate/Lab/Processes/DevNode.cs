@@ -44,11 +44,11 @@ internal sealed partial class DevNode : IDisposable
         ClientPort = ports.Client;
         PeerUrl = PeerUrlOf(ports);
         KindPorts = [.. DoorTable.Kinds.All.Zip(ports.Kinds)];
-        AwsPort = ports.Aws;
+        (AwsPort, RegistryPort) = (ports.Aws, ports.Registry);
         Id = ClusterIdentity.MemberId([PeerUrl], Token);
         (HeldPort peer, HeldPort admin) = (new(isDirect ? ports.Peer : 0), new()); // Nobody but us has to know them.
         HeldPort[] known =
-            [new(ports.Client), new(ports.Aws), .. ports.Kinds.Select(static port => new HeldPort(port))];
+            [new(ports.Client), new(ports.Aws), new(ports.Registry), .. ports.Kinds.Select(port => new HeldPort(port))];
         _labPorts = experiment.Keyspaces.ToDictionary(static keyspace => keyspace, static _ => new HeldPort());
         _ports = [.. known, .. _labPorts.Values, peer, admin];
         PeerPort = peer.Number;
@@ -98,6 +98,9 @@ internal sealed partial class DevNode : IDisposable
 
     /// <summary>Where the clients of all AWS services connect.</summary>
     public int AwsPort { get; }
+
+    /// <summary>Where the clients of the schema registry connect.</summary>
+    public int RegistryPort { get; }
 
     /// <summary>Its own dashboard, for <see cref="KeyRelay"/>.</summary>
     public string AdminUrl { get; }

@@ -16,7 +16,9 @@ namespace Quorate.Lab.Processes;
 /// <param name="Peer">For the other nodes.</param>
 /// <param name="Kinds">For the clients of each kind, in the order of <see cref="DoorTable.Kinds"/>; 0 if it has none yet.</param>
 /// <param name="Aws">For the clients of all AWS services; 0 if it has none yet.</param>
-internal readonly record struct NodePorts(int Client, int Peer, ImmutableArray<int> Kinds, int Aws = 0);
+/// <param name="Registry">For the clients of the schema registry; 0 if it has none yet.</param>
+internal readonly record struct NodePorts(
+    int Client, int Peer, ImmutableArray<int> Kinds, int Aws = 0, int Registry = 0);
 
 /// <summary>Chooses ports: the usual ones of etcd's examples, or free ones where those are taken.</summary>
 internal static class DevPorts
@@ -76,6 +78,9 @@ internal static class DevPorts
                 {
                     Kinds = KindPorts(portOffset + Offset(i), p.Kinds, used, remarks),
                     Aws = FreeOr(p.Aws > 0 ? p.Aws : AwsDoor.Scheme.UsualPort + portOffset + Offset(i), used, remarks),
+                    Registry = FreeOr(
+                        p.Registry > 0 ? p.Registry : DoorTable.RegistryScheme.UsualPort + portOffset + Offset(i),
+                        used, remarks),
                 }),
             ];
             int[] taken = [.. kept.SelectMany(p => new[] { p.Client, p.Peer }).Where(p => !IsFree(p))];
@@ -90,7 +95,8 @@ internal static class DevPorts
             int offset = portOffset + Offset(i);
             return new NodePorts(
                 FreeOr(2379 + offset, used, remarks), FreeOr(2380 + offset, used, remarks),
-                KindPorts(offset, kept: [], used, remarks), FreeOr(AwsDoor.Scheme.UsualPort + offset, used, remarks));
+                KindPorts(offset, kept: [], used, remarks), FreeOr(AwsDoor.Scheme.UsualPort + offset, used, remarks),
+                FreeOr(DoorTable.RegistryScheme.UsualPort + offset, used, remarks));
         })];
         if (directory is not null) { Keep(directory, ports); }
         return ports;
@@ -150,7 +156,7 @@ internal static class DevPorts
                 .Select(p => new NodePorts(
                     p!["client"]!.GetValue<int>(), p["peer"]!.GetValue<int>(),
                     [.. DoorTable.Kinds.All.Select(kind => p[kind.Name]?.GetValue<int>() ?? 0)],
-                    p["aws"]?.GetValue<int>() ?? 0))];
+                    p["aws"]?.GetValue<int>() ?? 0, p["registry"]?.GetValue<int>() ?? 0))];
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or NullReferenceException or FormatException)
         {
@@ -166,6 +172,7 @@ internal static class DevPorts
     {
         var json = new JsonObject { ["client"] = ports.Client, ["peer"] = ports.Peer, ["aws"] = ports.Aws };
         foreach ((DoorKind kind, int port) in DoorTable.Kinds.All.Zip(ports.Kinds)) { json[kind.Name] = port; }
+        json["registry"] = ports.Registry;
         return json;
     }
 }

@@ -80,7 +80,7 @@ internal sealed class RegistryConnection : HttpSession
         Output.SetText("", ContentType);
         try
         {
-            await Transport.ReadHeadAsync(head).ConfigureAwait(false);
+            await Transport.ReadHeadAsync(head, keepsBytes: false).ConfigureAwait(false);
             Response.Reset(head, body = new(Transport, head));
             await RunAsync(head, body).ConfigureAwait(false);
         }
