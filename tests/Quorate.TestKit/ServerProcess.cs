@@ -23,7 +23,8 @@ public sealed class ServerProcess : IDisposable
     // Servers that were started and not yet disposed of.
     private static readonly ConcurrentDictionary<ServerProcess, bool> InUse = new();
 
-    private static readonly string[] DevPortNames = ["client", "peer", "redis", "kafka", "s3", "dynamodb", "amqp"];
+    private static readonly string[] DevPortNames =
+        ["client", "peer", "redis", "kafka", "s3", "dynamodb", "amqp", "aws", "registry"];
 
     private static int _lastPort;
 

@@ -12,12 +12,13 @@ internal static class HttpDoorClient
     public const string Scheme = "dashboard";
 
     /// <summary>Returns a client that sends the login of a request. It ignores the host of a URL.</summary>
-    public static HttpClient Connect<TDoor>(DoorHost host, string keyspace, DashboardRequest request, int maxBytes)
+    public static HttpClient Connect<TDoor>(
+        DoorHost host, string keyspace, DashboardRequest request, int maxBytes, string scheme = Scheme)
         where TDoor : IMovingDoor
     {
         TDoor door = host.Doors.OfType<TDoor>().Single();
         var address = new IPEndPoint(IPAddress.None, 0);
-        var port = new DoorPort(Scheme, address) { Keyspace = keyspace, NameElsewhere = Scheme };
+        var port = new DoorPort(scheme, address) { Keyspace = keyspace, NameElsewhere = scheme };
         Task Serve(ConnectionContext connection) => host.RouteAsync(connection, door, port);
         var handler = new SocketsHttpHandler
         {

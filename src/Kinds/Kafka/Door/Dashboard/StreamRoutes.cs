@@ -8,6 +8,7 @@ using Quorate.Doors.Dashboard;
 using Quorate.Doors.Host;
 using Quorate.Doors.Kinds;
 using Quorate.Kafka.Door.Client;
+using Quorate.Kafka.Door.Registry;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Node;
@@ -119,7 +120,8 @@ internal static class StreamRoutes
                 Choices = usable,
                 ConnectToRegistry = node.Level < FeatureLevel.FifthRelease
                     ? null
-                    : () => HttpDoorClient.Connect<KafkaServer>(host, keyspace, request, MaxSchemaBytes),
+                    : () => HttpDoorClient.Connect<KafkaServer>(
+                        host, keyspace, request, MaxSchemaBytes, RegistryConnection.Scheme.Tls), // It has no host name.
                 IsAdministrator = session.IsRoot || session.Rights?.Administers(keyspace) == true,
             };
             return await serve(call).ConfigureAwait(false);

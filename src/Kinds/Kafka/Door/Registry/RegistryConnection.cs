@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.Doors.Aws;
-using Quorate.Doors.Dashboard;
 using Quorate.Doors.Host;
 using Quorate.Doors.Http1;
 using Quorate.Kafka.Machine.Registry;
@@ -39,8 +38,7 @@ internal sealed class RegistryConnection : HttpSession
     public ResponseDocument Output { get; }
 
     /// <summary>True if the clients of a port speak to the registry, and not Kafka's protocol.</summary>
-    public static bool Serves(DoorPort port) =>
-        port.Scheme == Scheme.Clear || port.Scheme == Scheme.Tls || port.Scheme == HttpDoorClient.Scheme;
+    public static bool Serves(DoorPort port) => port.Scheme == Scheme.Clear || port.Scheme == Scheme.Tls;
 
     /// <summary>Serves a connection, and returns what the next member's door must know, or null at its end.</summary>
     public static async Task<ReadOnlyMemory<byte>?> ServeAsync(
