@@ -17,6 +17,17 @@ public sealed class DevSuiteTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
+    public void A_reset_removes_subjects_and_keeps_their_schemas_readable()
+    {
+        string script = $$"""
+            id=$(curl -sf -d '{"schema":"\"int\""}' $SCHEMA_REGISTRY_URL/subjects/s/versions | tr -cd 0-9)
+            {{Binary}} reset && curl -sf $SCHEMA_REGISTRY_URL/subjects $SCHEMA_REGISTRY_URL/schemas/ids/$id/schema
+            """;
+        Assert.EndsWith(
+            "[]\"int\"", Tool.Quorate("dev", "--", "sh", "-c", script).Succeeded(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void The_command_gets_the_cluster_instead_of_real_accounts_and_decides_the_exit_code()
     {
         string[] own = ["AWS_PROFILE", "AWS_SESSION_TOKEN", "AWS_ENDPOINT_URL_S3", "AWS_SECRET_ACCESS_KEY"];

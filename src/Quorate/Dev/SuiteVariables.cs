@@ -21,6 +21,7 @@ internal sealed class SuiteVariables
             if (kind.VariableOf(addresses.Advertised(port)) is var (name, value)) { Set(value, name); }
         }
 
+        Set(UrlOf(first.Registry), "SCHEMA_REGISTRY_URL");
         Set(UrlOf(first.Aws), "AWS_ENDPOINT_URL");
         Set("test", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY");
         Set("us-east-1", "AWS_REGION", "AWS_DEFAULT_REGION");

@@ -3,6 +3,7 @@ using Quorate.Core;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Registry;
 using Quorate.Kafka.Machine.Retention;
 using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
@@ -39,6 +40,7 @@ public static class StreamReset
         Baseline.Restore(store, StreamRows.GroupSettings(""));
         Baseline.Clear(store, StreamRows.TopicHash(""));
         ClearOutcomes(state);
+        DeleteSchemas.Reset(store);
 
         state.Groups.Write(store);
         List<Group> groups = GroupQueries.All(store).ConvertAll(one => state.Groups.Find(store, one.Name)!);

@@ -108,7 +108,7 @@ internal static class DevPorts
         return
         [
             .. Enumerable.Range(0, nodes).Select(_ =>
-                new NodePorts(Next(), Next(), [.. DoorTable.Kinds.All.Select(_ => Next())], Next())),
+                new NodePorts(Next(), Next(), [.. DoorTable.Kinds.All.Select(_ => Next())], Next(), Next())),
         ];
 
         int Next()

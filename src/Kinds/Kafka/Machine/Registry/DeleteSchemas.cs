@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.Kafka.Machine.Access;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Kafka.Machine.Registry;
 
@@ -34,7 +35,7 @@ public sealed record DeleteSchemas(string Subject, int Version, bool IsPermanent
     /// </summary>
     internal static void Reset(IStoreWriter store)
     {
-        store.DeleteRange(SchemaRows.Settings(""), [.. SchemaRows.Settings(""), 0xFF]);
+        Baseline.Clear(store, SchemaRows.Settings(""));
         foreach (SubjectVersion version in SchemaQueries.AllVersions(store).ToList())
         {
             if (!SchemaQueries.Referrers(store, version).Any()) { version.Remove(store); }
