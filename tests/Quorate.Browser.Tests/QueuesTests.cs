@@ -71,5 +71,11 @@ public sealed class QueuesTests(Site site)
         await ClickAsync("Delete the messages");
         await Expect(page.Locator("main")).ToContainTextAsync("Purged 3 messages.");
         Assert.Equal(0u, await channel.MessageCountAsync(Queue));
+
+        await SnsForms.SendAsync(factory.Port, SnsForms.FanOut("mail-news", "mail.dead", """{"to":["<b>"]}"""));
+        await Named(AriaRole.Link, "All queues").ClickAsync();
+        await Named(AriaRole.Link, "SNS topics").ClickAsync();
+        await Expect(Column("SNS topics", "Topic")).ToHaveTextAsync(["mail-news"]);
+        await Expect(Column("Subscriptions", "Filter")).ToHaveTextAsync(["""MessageAttributes: {"to":["<b>"]}"""]);
     });
 }

@@ -86,7 +86,8 @@ internal static class RawS3
 
     private static void Sign(string line, SortedDictionary<string, string> fields, byte[] body, UserLogin key)
     {
-        string service = !fields.TryGetValue("x-amz-target", out string? target) ? "s3"
+        string service = body.AsSpan().StartsWith("Action="u8) ? "sns"
+            : !fields.TryGetValue("x-amz-target", out string? target) ? "s3"
             : target.StartsWith("AmazonSQS.", StringComparison.Ordinal) ? "sqs"
             : "dynamodb";
         string time = fields.GetValueOrDefault("x-amz-date")

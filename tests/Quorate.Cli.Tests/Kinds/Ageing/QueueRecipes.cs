@@ -81,6 +81,24 @@ internal static class QueueRecipes
             client, "SendMessage", Queue, ",'MessageBody':'job','MessageGroupId':'g','MessageDeduplicationId':'d'");
     }
 
+    [Recipe("amqp", "protocols/sns.md#fan-out-to-queues")]
+    public static async IAsyncEnumerable<Age> FifoTopic(RecipeClient client)
+    {
+        string publish = SnsForms.Publish("news.fifo", "hello") + "&MessageGroupId=g&MessageDeduplicationId=d";
+        await SqsAsync(client, "CreateQueue", "billing");
+        await AmqpRemovals.SendFormsAsync(
+            client.Connection,
+            "Action=CreateTopic&Name=news.fifo&Attributes.entry.1.key=FifoTopic&Attributes.entry.1.value=true",
+            SnsForms.Subscribe("news.fifo", "billing"), publish, publish);
+        yield return Age.Day;
+        await ExpectAsync(client, "billing", 1);
+        yield return Age.EightDays;
+        await ExpectAsync(client, "billing", 0);
+        yield return Age.Month;
+        await AmqpRemovals.SendFormsAsync(client.Connection, publish);
+        await ExpectAsync(client, "billing", 1);
+    }
+
     [Recipe("amqp", "protocols/queues.md#make-a-message-take-effect-once")]
     public static async IAsyncEnumerable<Age> AcknowledgingTransaction(RecipeClient client)
     {

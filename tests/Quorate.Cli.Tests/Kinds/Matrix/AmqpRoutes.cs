@@ -1,3 +1,4 @@
+using System.Text;
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Simulation;
 using Quorate.Fixtures;
@@ -17,12 +18,14 @@ internal sealed class AmqpRoutes : KindRoutes
     public override IEnumerable<Route> Routes =>
     [
         Route.OfConsole("queues/peek", "'vhost':'/','queue':'list-few','count':10"),
-        new("SQS", Need.Read, static async visitor =>
+        new("SQS", Need.Read, static async visitor => Receive(await visitor.ConnectWithKeyAsync(), "list-sqs")),
+        new("SNS", Need.Read, static async visitor =>
         {
+            string own = $"own.{visitor.Name}.sns";
+            await DeclareAsync(await visitor.ConnectAsync(), own, []);
             KindConnection client = await visitor.ConnectWithKeyAsync();
-            byte[] body = RawDynamoDb.Bytes(
-                "{'QueueUrl':'/000000000000/list-sqs','VisibilityTimeout':0,'MaxNumberOfMessages':10}");
-            return async _ => (await client.InsistAsync("POST /", body, AmqpSample.Target("ReceiveMessage"))).Text;
+            await client.InsistAsync("POST /", Encoding.ASCII.GetBytes(SnsForms.Subscribe("list-sns", own)));
+            return Receive(client, own);
         }),
         Into("binding", static (_, own) => Bind(own, "list")),
         Into("dead-letters", static (source, own) => Encode(
@@ -40,12 +43,14 @@ internal sealed class AmqpRoutes : KindRoutes
         await DeclareAsync(client, "list-few", []);
         await DeclareAsync(client, "list-sqs", []);
         await RunAsync(client, Join([Exchange("list", []), Bind("list-few", "list"), Bind("list-sqs", "list")]));
+        await SendFormsAsync(await root.ConnectWithKeyAsync(), "Action=CreateTopic&Name=list-sns");
     }
 
     public override async Task WriteAsync(Visitor root, string[] users, string secret)
     {
         KindConnection client = await root.ConnectAsync();
         await RunAsync(client, Publish("list", "", secret));
+        await SendFormsAsync(await root.ConnectWithKeyAsync(), SnsForms.Publish("list-sns", secret));
         foreach (string source in users.Select(static user => $"list-{user}"))
         {
             await RunAsync(client, Publish("", source, secret));
@@ -55,6 +60,13 @@ internal sealed class AmqpRoutes : KindRoutes
                 // The user was not allowed to declare the exchange, or its only route is paused.
             }
         }
+    }
+
+    private static Flow Receive(KindConnection client, string queue)
+    {
+        byte[] body = RawDynamoDb.Bytes(
+            $"{{'QueueUrl':'/000000000000/{queue}','VisibilityTimeout':0,'MaxNumberOfMessages':10}}");
+        return async _ => (await client.InsistAsync("POST /", body, AmqpSample.Target("ReceiveMessage"))).Text;
     }
 
     // The user leads messages into an exchange and a queue of its own, and keeps its rights on those.

@@ -23,6 +23,12 @@ internal static class AmqpRemovals
         OfSqs("the retention period") with { RemoveAsync = null, After = TimeSpan.FromDays(4) },
         OfSqs("SetQueueAttributes", ",'Attributes':{'MessageRetentionPeriod':'60'}"),
         OfSqs("DeleteQueue"),
+        new("PurgeQueue after SNS", static client => SqsAsync(client, "PurgeQueue"))
+        {
+            PrepareAsync = static client =>
+                SendFormsAsync(client, ["Action=CreateQueue&QueueName=jobs", .. SnsForms.FanOut("news", "jobs")]),
+            StoreAsync = static (client, _, value) => SendFormsAsync(client, SnsForms.Publish("news", value)),
+        },
     ];
 
     /// <summary>Calls an action of SQS on the queue <c>jobs</c>, over a new connection.</summary>
@@ -34,6 +40,18 @@ internal static class AmqpRemovals
         RawS3Response response = await client.SucceedAsync("POST /", body, AmqpSample.Target(action));
         client.Close();
         return JsonNode.Parse(response.Body)!;
+    }
+
+    /// <summary>Sends forms over a new connection.</summary>
+    public static async Task SendFormsAsync(KindConnection client, params string[] forms)
+    {
+        client.Close();
+        foreach (string form in forms)
+        {
+            await client.SucceedAsync("POST /", Encoding.ASCII.GetBytes(form), ("content-type", SnsForms.Type));
+        }
+
+        client.Close();
     }
 
     public static Task DeclareAsync(KindConnection client, string queue, SimTable arguments) =>

@@ -1,3 +1,4 @@
+using System.Text;
 using Quorate.Amqp.Door.Sqs;
 using Quorate.Amqp.Door.Wire;
 using Quorate.Amqp.Simulation;
@@ -47,7 +48,7 @@ internal sealed class AmqpSample : KindSample
     [
         .. AmqpMethods.Select(static method => Methods.Names[method])
             .Select(static one => new KindVerb(one, $"`{one}`")),
-        .. SqsActions.All.Select(static action => new KindVerb(action.Name, action.Name)),
+        .. SqsActions.All.Concat(SnsActions.All).Select(static action => new KindVerb(action.Name, action.Name)),
         new(Management, "overview"),
     ];
 
@@ -138,6 +139,7 @@ internal sealed class AmqpSample : KindSample
         return random.Below(8) switch
         {
             0 => RawS3.Request("POST /", noise, null, Target(SqsActions.All[random.Below(SqsActions.All.Length)].Name)),
+            1 when noise.Length % 2 == 0 => RawS3.Request("POST /", [.. "Action=Publish&TopicArn="u8, .. noise]),
             1 => RawS3.Request("POST /", [.. "Action=SendMessage&"u8, .. noise]),
             2 => RawS3.Request("POST /api/definitions", noise),
             3 => [.. SimFrames.ProtocolHeader, 1, 0, 0, .. SampleCalls.Frame(1, [0, 10, 0, 11, .. noise])[3..]],
@@ -151,7 +153,9 @@ internal sealed class AmqpSample : KindSample
         if (verb.Name == Management) { return (await connection.InsistAsync("GET /api/overview")).Status == 401; }
         if (!Methods.Names.Values.Contains(verb.Name))
         {
-            RawS3Response response = await connection.InsistAsync("POST /", [.. "{}"u8], Target(verb.Name));
+            RawS3Response response = SnsActions.All.Any(action => action.Name == verb.Name)
+                ? await connection.InsistAsync("POST /", Encoding.ASCII.GetBytes($"Action={verb.Name}"))
+                : await connection.InsistAsync("POST /", [.. "{}"u8], Target(verb.Name));
             return response.Text.Contains("MissingAuthenticationToken", StringComparison.Ordinal);
         }
 
