@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
-# Installs moto under /usr/local/lib/sns-clients, on the Python and the boto3 of tests/s3-clients. Run it as root.
-set -euo pipefail
-home=/usr/local/lib/sns-clients
-packages="moto==5.2.1"
-"$(dirname "$0")/../s3-clients/install.sh"
-[ "$(cat "$home/installed" 2>/dev/null)" = "$packages" ] && exit 0
-/usr/local/lib/s3-clients/bin/python -m venv --clear --system-site-packages --without-pip "$home"
-"$home/bin/python" -m pip install -q --no-compile $packages >&2
-echo "$packages" >"$home/installed"
+# Installs conda-forge's moto and boto3 under /usr/local/lib/sns-clients. Run it as root.
+set -uo pipefail
+prefix=/usr/local/lib/sns-clients
+packages="python=3.12 boto3=1.43 moto=5.1"
+[ "$(cat "$prefix/installed" 2>/dev/null)" = "$packages" ] && exit 0
+command -v micromamba >/dev/null || { echo "not installed: moto; install micromamba"; exit 1; }
+rm -rf "$prefix"
+micromamba create -q -y --no-pyc -p "$prefix" -c conda-forge $packages >&2 && echo "$packages" >"$prefix/installed"

@@ -10,8 +10,8 @@ public sealed class SnsClientTests
     private const string Python = "/usr/local/lib/sns-clients/bin/python";
 
     [Fact]
-    public Task MassTransit_loses_no_message_when_the_leader_is_killed() =>
-        AmqpClientTests.RunAsync([("MassTransit.AmazonSQS", IsOnLeader: true)]);
+    public Task The_dotnet_SDK_loses_no_message_when_the_leader_is_killed() =>
+        AmqpClientTests.RunAsync([("SNS", IsOnLeader: true)]);
 
     [Fact]
     public async Task Each_difference_from_moto_has_a_reason()

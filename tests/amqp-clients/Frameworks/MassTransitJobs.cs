@@ -1,12 +1,10 @@
 using System.Diagnostics;
-using Amazon.SimpleNotificationService;
-using Amazon.SQS;
 using MassTransit;
 
 namespace Frameworks;
 
 /// <summary>Publish and subscribe, request and response, retries, delayed redelivery, and faults.</summary>
-public sealed class MassTransitJobs(bool usesSqs) : IFramework
+public sealed class MassTransitJobs : IFramework
 {
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(1);
 
@@ -17,13 +15,13 @@ public sealed class MassTransitJobs(bool usesSqs) : IFramework
         {
             bus.AddConsumer<JobConsumer>();
             bus.AddConsumer<CheckConsumer>();
-            bus.AddConfigureEndpointsCallback((_, endpoint) =>
+            bus.UsingRabbitMq((context, rabbit) =>
             {
-                endpoint.UseDelayedRedelivery(redelivery => redelivery.Intervals(Delay));
-                endpoint.UseMessageRetry(retry => retry.Immediate(1));
+                rabbit.Host(url);
+                rabbit.UseDelayedRedelivery(redelivery => redelivery.Intervals(Delay));
+                rabbit.UseMessageRetry(retry => retry.Immediate(1));
+                rabbit.ConfigureEndpoints(context);
             });
-            if (usesSqs) { UseSqs(bus, $"http://{url.Authority}"); }
-            else { UseRabbitMq(bus, url); }
         });
     }
 
@@ -40,24 +38,6 @@ public sealed class MassTransitJobs(bool usesSqs) : IFramework
         await Jobs.ExpectAsync("attempt 0.0", "attempt 0.1", "attempt 1.0", "attempt 1.1", "fault");
         Jobs.Demand(true, Stopwatch.GetElapsedTime(began) >= Delay);
     }
-
-    private static void UseRabbitMq(IBusRegistrationConfigurator bus, Uri url) => bus.UsingRabbitMq((context, rabbit) =>
-    {
-        rabbit.Host(url);
-        rabbit.ConfigureEndpoints(context);
-    });
-
-    private static void UseSqs(IBusRegistrationConfigurator bus, string url) => bus.UsingAmazonSqs((context, sqs) =>
-    {
-        sqs.Host("us-east-1", host =>
-        {
-            host.AccessKey("test");
-            host.SecretKey("test");
-            host.Config(new AmazonSQSConfig { ServiceURL = url });
-            host.Config(new AmazonSimpleNotificationServiceConfig { ServiceURL = url });
-        });
-        sqs.ConfigureEndpoints(context);
-    });
 
     public sealed class JobConsumer : IConsumer<Job>
     {

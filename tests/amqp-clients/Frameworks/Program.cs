@@ -1,9 +1,12 @@
-// A publisher and a consumer on MassTransit or Wolverine. AmqpProgram.cs describes the variables and the output.
+// A publisher and a consumer on MassTransit, Wolverine or SNS. AmqpProgram.cs describes the variables and the output.
 using Frameworks;
 
-IFramework framework = args[0] == "Wolverine"
-    ? new WolverineJobs()
-    : new MassTransitJobs(usesSqs: args[0] == "MassTransit.AmazonSQS");
+IFramework framework = args[0] switch
+{
+    "MassTransit" => new MassTransitJobs(),
+    "Wolverine" => new WolverineJobs(),
+    _ => new SnsJobs(),
+};
 HostApplicationBuilder builder = Host.CreateApplicationBuilder();
 builder.Logging.SetMinimumLevel(LogLevel.Warning).AddConsole(log => log.LogToStandardErrorThreshold = LogLevel.Trace);
 framework.Configure(builder, new Uri(Jobs.Variable("URL")));
