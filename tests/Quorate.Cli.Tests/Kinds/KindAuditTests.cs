@@ -72,6 +72,8 @@ public sealed class KindAuditTests
         await using var cluster = new KindCluster(Kinds, "a") { IsSteady = true };
         string named = string.Join(',', Kinds.Select(static kind => kind.Name));
         cluster.Settings = [(SettingKeys.AuditLog, cluster.PathOf(Log)), (SettingKeys.AuditData, named)];
+        var registry = new Uri($"{cluster.ClientUrl("registry")}/config");
+        cluster.Settings = [.. cluster.Settings, (SettingKeys.SchemaRegistryListen, registry.Authority)];
         await cluster.CreateAsync();
         await ForAllAsync(static (kind, client) => new Ledger(kind).BeginAsync(client));
         await Eventually.HoldsAsync(() =>
@@ -87,6 +89,10 @@ public sealed class KindAuditTests
         using KindConnection http = cluster.Connect(RightsCluster.Sample("amqp"), "a");
         Assert.Equal(503, (await http.CallAsync("PUT /api/vhosts/shop")).Status);
         Assert.Contains("cannot write its audit log", (await cluster.TryRunAsync("role add app")).Output);
+        using var web = new HttpClient();
+        using var level = new StringContent("""{"compatibility":"NONE"}""", null, "application/json");
+        using HttpResponseMessage answer = await web.PutAsync(registry, level);
+        Assert.Contains("cannot write its audit log", await answer.Content.ReadAsStringAsync());
         await cluster.RunAsync("kv put unaudited value");
 
         Directory.Delete(cluster.PathOf(Log));

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
+using Quorate.Doors.Audit;
 using Quorate.Doors.Aws;
 using Quorate.Doors.Host;
 using Quorate.Doors.Http1;
@@ -114,6 +115,7 @@ internal sealed class RegistryConnection : HttpSession
         (RegistryApi api, Dictionary<string, string> parameters) = RegistryApi.Find(head);
         using var call = new RegistryCall(this, head, api, parameters);
         (long begun, RegistryError? result) = (Transport.BeginTiming(), null);
+        AuditReceipt line;
         try
         {
             await ThrottleAsync().ConfigureAwait(false);
@@ -144,7 +146,12 @@ internal sealed class RegistryConnection : HttpSession
         }
         finally
         {
-            RegistryReport.Record(call, begun, result);
+            line = RegistryReport.Record(call, begun, result);
+        }
+
+        if (!await line.WaitAsync().ConfigureAwait(false))
+        {
+            throw new RegistryException(RegistryError.TimedOut, AuditReceipt.Failure);
         }
     }
 

@@ -13,7 +13,7 @@ namespace Quorate.Kafka.Door.Registry;
 internal static class RegistryReport
 {
     /// <summary>Records a request that has ended. It has no result if its client has gone.</summary>
-    public static void Record(RegistryCall call, long begun, RegistryError? result)
+    public static AuditReceipt Record(RegistryCall call, long begun, RegistryError? result)
     {
         (RegistryConnection session, string name, string door) = (call.Session, call.Api.Name, KafkaKind.Machine.Name);
         (KafkaKeyspace keyspace, string user) = (session.Keyspace, ClusterUser.Shown(session.Login.Caller.User));
@@ -30,9 +30,11 @@ internal static class RegistryReport
 
         // Producers register their schemas at each start. Only a new version is a change.
         AuditClass sort = call.HasProposed ? AuditClass.Admin : call.Api.Audit;
+        AuditReceipt line = default;
         if (keyspace.Audit.Wants(sort, keyspace.Name, audited))
         {
-            keyspace.Audit.Write(new(AuditTerms.EventOf(name), door, keyspace.Name, user, session.Address, audited)
+            line = keyspace.Audit.Write(new(
+                AuditTerms.EventOf(name), door, keyspace.Name, user, session.Address, audited)
             {
                 Class = sort,
                 Reason = error,
@@ -54,5 +56,7 @@ internal static class RegistryReport
                 Error = hasFailed ? error : null,
             });
         }
+
+        return line;
     }
 }
