@@ -116,7 +116,11 @@ peaks() { local pid; for pid; do echo "$(peak "$pid" 2>/dev/null)"; peaks $(pgre
 sustain() {
   start "$1"
   if [ "$1 $name" = "quorate s3" ]; then require_signatures s3 || return; fi
-  wait_for_writes "$1" && sync && generate "$1" "$seconds" 0 >"$2" || return
+  wait_for_writes "$1" && sync || return
+  python3 eng/load/sustained.py probe "$work/probe" "$seconds" >"$2.probe" &
+  pids+=($!)
+  generate "$1" "$seconds" 0 >"$2" && wait "${pids[-1]}" || return
+  unset 'pids[-1]'
   peaks "${pids[@]}" | sort -n | tail -1 >"$2.memory"
   # The server may delete files while du counts them.
   { du -smc "$work/$1"-[0-9]/ 2>/dev/null || true; } | tail -1 | cut -f1 >"$2.disk"
