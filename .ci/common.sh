@@ -13,6 +13,7 @@ declare -A soak=(
   [routines]='Tests.Routines.'
   [ageing]='Full_keyspaces_serve_reads_for_a_month'
   [upgrades]='Older_releases_are_upgraded_directly Members_are_upgraded_one_after_the_other'
+  [large-data]='LargeDataTests'
   [heap]='HeapReserveTests'
   [rights]='RightsMatrixTests'
   [dev]='DevSoakTests'

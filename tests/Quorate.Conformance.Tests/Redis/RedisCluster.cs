@@ -16,7 +16,9 @@ internal sealed class RedisCluster : IDisposable
     /// <param name="groups">Among which the keys are spread.</param>
     /// <param name="loops">The loops of each server; null for the default.</param>
     /// <param name="replicas">The replication factor of a sharded keyspace.</param>
-    public RedisCluster(int count, int groups = 1, int? loops = null, string replicas = "all")
+    /// <param name="prepare">Runs before the servers start.</param>
+    public RedisCluster(
+        int count, int groups = 1, int? loops = null, string replicas = "all", Action<ClusterProcesses>? prepare = null)
     {
         string keyspace = Keyspace = groups == 1 ? "redis" : "big";
         int[] ports = ServerProcess.FreePorts(3 * count);
@@ -34,6 +36,7 @@ internal sealed class RedisCluster : IDisposable
         };
         try
         {
+            prepare?.Invoke(_cluster);
             _cluster.StartAll();
             WaitUntilServed(groups, replicas);
         }
