@@ -14,9 +14,9 @@ public sealed class NativeCallTests
     private static readonly string[] KnownToMusl =
     [
         "access", "adjtimex", "clock_gettime", "creat", "epoll_create1", "epoll_ctl", "epoll_wait", "eventfd",
-        "fallocate", "fcntl", "fdatasync", "flock", "fsync", "getrlimit", "kill", "link", "open", "poll",
-        "posix_fadvise", "ppoll", "recv", "rename", "send", "sendfile", "signal", "statvfs", "sync_file_range",
-        "syscall", "unlink",
+        "fallocate", "fcntl", "fdatasync", "flock", "fsync", "getpgrp", "getppid", "getrlimit", "getsid", "kill",
+        "link", "open", "poll", "posix_fadvise", "ppoll", "recv", "rename", "send", "sendfile", "signal", "statvfs",
+        "sync_file_range", "syscall", "tcgetpgrp", "unlink",
     ];
 
     [Fact]

@@ -54,13 +54,13 @@ public sealed partial class PlatformTests
         SystemCallChecks.All.SelectMany(static one => one.Names.Split(' ').Select(name => $"{one.Library} {name}"))
             .Order(StringComparer.Ordinal));
 
-    // Go needs neither creat nor signal. Both are in POSIX, which macOS implements.
+    // Go does not need creat, signal or tcgetpgrp. All are in POSIX, which macOS implements.
     [Fact]
     public void Go_imports_the_functions_for_macOS_from_the_same_library()
     {
         string go = GoSource("zsyscall_darwin_arm64.go");
         Assert.Equal(
-            ["creat", "signal"],
+            ["creat", "signal", "tcgetpgrp"],
             SystemCallChecks.All.Where(static one => one.On.HasFlag(Systems.MacOS))
                 .SelectMany(static one => one.Names.Split(' '))
                 .Where(name => !go.Contains($" {name} \"/usr/lib/libSystem.B.dylib\"", StringComparison.Ordinal)));
