@@ -184,9 +184,24 @@ public sealed class TopicTests : IDisposable
         users.Grant("reader", own);
         Assert.Contains("is paused", users.As("writer", Publish).Text, StringComparison.Ordinal);
         Assert.Equal(1, Queues.Counts("own").Ready);
-
-        static void Publish(BatchWriter to) => to.PublishToTopic("news", false, new TopicMessage("m"u8.ToArray(), 1));
     }
+
+    [Fact]
+    public void The_dead_letter_route_of_a_subscription_from_before_the_lock_pauses_too()
+    {
+        Queues.Declare("dead");
+        Subscribe("own", $"RedrivePolicy={{'deadLetterTargetArn':'{Sqs}dead'}}");
+        var users = new TestUsers(Queues);
+        KeyspaceGrant[] own = [.. "own dead".Split(' ').Select(name => TestUsers.Exact(KeyspaceRight.ReadWrite, name))];
+        users.Grant("writer", TestUsers.Exact(KeyspaceRight.Write, "news"));
+        users.Grant("reader", [.. own, TestUsers.Exact(KeyspaceRight.Read, "news")]);
+        Assert.Equal("", users.As("writer", Publish).Text);
+        users.Grant("reader", own);
+        Assert.Contains("is paused", users.As("writer", Publish).Text, StringComparison.Ordinal);
+    }
+
+    private static void Publish(BatchWriter to) =>
+        to.PublishToTopic("news", isBatch: false, new TopicMessage("m"u8.ToArray(), 1));
 
     private static string Attributes(params string[] pairs) => string.Concat(pairs.Select(static (pair, i) =>
         $"&Attributes.entry.{i + 1}.key={pair.Split('=')[0]}&Attributes.entry.{i + 1}.value={pair.Split('=')[1]}"));

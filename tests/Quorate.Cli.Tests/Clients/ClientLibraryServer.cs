@@ -100,6 +100,8 @@ public sealed class ClientLibraryServer : IAsyncLifetime
                 "AmazonSQS.CreateQueue");
         }
 
+        await SnsForms.SendAsync(_ports[6], SnsForms.FanOut("news", "jobs", """{"n":[1],"to":["b"]}"""));
+
         // Unlike an SQS queue, an AMQP queue takes binary messages.
         string definitions = Path.Combine(_authority.Where, "definitions.json");
         await File.WriteAllTextAsync(definitions, """

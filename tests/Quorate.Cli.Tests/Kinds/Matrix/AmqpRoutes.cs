@@ -24,7 +24,7 @@ internal sealed class AmqpRoutes : KindRoutes
             string own = $"own.{visitor.Name}.sns";
             await DeclareAsync(await visitor.ConnectAsync(), own, []);
             KindConnection client = await visitor.ConnectWithKeyAsync();
-            await client.InsistAsync("POST /", Encoding.ASCII.GetBytes(SnsForms.Subscribe("list-sns", own)));
+            await TrySendAsync(client, SnsForms.Subscribe($"list-{visitor.Name}-sns", own));
             return Receive(client, own);
         }),
         Into("binding", static (_, own) => Bind(own, "list")),
@@ -43,16 +43,19 @@ internal sealed class AmqpRoutes : KindRoutes
         await DeclareAsync(client, "list-few", []);
         await DeclareAsync(client, "list-sqs", []);
         await RunAsync(client, Join([Exchange("list", []), Bind("list-few", "list"), Bind("list-sqs", "list")]));
-        await SendFormsAsync(await root.ConnectWithKeyAsync(), "Action=CreateTopic&Name=list-sns");
+        await SendFormsAsync(
+            await root.ConnectWithKeyAsync(),
+            [.. users.Select(static user => $"Action=CreateTopic&Name=list-{user}-sns")]);
     }
 
     public override async Task WriteAsync(Visitor root, string[] users, string secret)
     {
         KindConnection client = await root.ConnectAsync();
         await RunAsync(client, Publish("list", "", secret));
-        await SendFormsAsync(await root.ConnectWithKeyAsync(), SnsForms.Publish("list-sns", secret));
+        KindConnection sns = await root.ConnectWithKeyAsync();
         foreach (string source in users.Select(static user => $"list-{user}"))
         {
+            await TrySendAsync(sns, SnsForms.Publish($"{source}-sns", secret)); // A paused subscription refuses it.
             await RunAsync(client, Publish("", source, secret));
             try { await RunAsync(client, Publish(source, "", secret)); }
             catch (AmqpClosedException refusal) when (refusal.Code is 404 or 406)
@@ -61,6 +64,9 @@ internal sealed class AmqpRoutes : KindRoutes
             }
         }
     }
+
+    private static Task<RawS3Response> TrySendAsync(KindConnection client, string form) =>
+        client.InsistAsync("POST /", Encoding.ASCII.GetBytes(form));
 
     private static Flow Receive(KindConnection client, string queue)
     {

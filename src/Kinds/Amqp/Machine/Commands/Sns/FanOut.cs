@@ -74,15 +74,7 @@ internal sealed class FanOut(QueueState state, Exchange exchange, TopicMessage m
                 "The filter policies would have to compare too many values. Send fewer messages or shorter arrays.");
         }
 
-        List<Route> paused = [];
-        foreach (Binding binding in matching)
-        {
-            if (Plan(binding, paused) is { } refusal) { return refusal; }
-        }
-
-        return paused.Count == 0 ? null : SqsFault.InvalidState.Because(
-            "A subscription is paused, because its author has lost a right. Subscribe again as an entitled user, or "
-            + "unsubscribe.");
+        return matching.Select(PlanCopy).FirstOrDefault(static refusal => refusal is not null);
     }
 
     /// <summary>Publishes the planned message. Returns its time and its number, or those of its original.</summary>
@@ -133,8 +125,8 @@ internal sealed class FanOut(QueueState state, Exchange exchange, TopicMessage m
             new(filters.Where(one => one.IsOfBody == isBody).SelectMany(static one => one.Paths), budget);
     }
 
-    // The dead-letter queue stands in for a queue that is missing or refuses the message.
-    private OpResult? Plan(Binding binding, List<Route> paused)
+    // The dead-letter queue stands in for a queue that is missing, is paused or refuses the message.
+    private OpResult? PlanCopy(Binding binding)
     {
         SnsSubscription subscription = binding.Subscription;
         OpResult? refusal = null;
@@ -146,8 +138,9 @@ internal sealed class FanOut(QueueState state, Exchange exchange, TopicMessage m
         bool IsSettled(string name, Route? route)
         {
             if (QueueOf(exchange, name) is not { } queue) { return false; }
-            if (!state.IsPaused(route)) { return (refusal = Offer(queue, subscription.IsRaw)) is null; }
-            paused.Add(route!);
+            refusal = !state.IsPaused(route) ? Offer(queue, subscription.IsRaw) : SqsFault.InvalidState.Because(
+                "A subscription is paused, because its author has lost a right. Subscribe again as an entitled user, "
+                + "or unsubscribe.");
             return refusal is null;
         }
     }

@@ -41,7 +41,8 @@ internal sealed class Binding(BindingDefinition definition, Exchange source, Des
 
     public Destination Destination { get; } = destination;
 
-    public SnsSubscription Subscription => field ??= new(Definition);
+    public SnsSubscription Subscription =>
+        ReferenceEquals(field?.Definition, Definition) ? field! : field = new(Definition);
 
     public HeaderPattern Pattern => field ??= new(Definition.Arguments);
 
