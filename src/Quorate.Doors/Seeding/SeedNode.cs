@@ -29,7 +29,7 @@ internal sealed class SeedNode(string file, long line, JsonValueKind kind, strin
     /// <summary>The name of an entry, which may consist of nothing else.</summary>
     public string Name => IsScalar ? text : this["name"]!.Text;
 
-    public int Number => int.Parse(text, CultureInfo.InvariantCulture);
+    public int Number => int.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);
 
     public bool Flag => bool.Parse(text);
 

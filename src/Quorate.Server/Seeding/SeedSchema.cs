@@ -37,7 +37,11 @@ internal sealed class SeedSchema
     {
         "object" => value.Kind == JsonValueKind.Object,
         "array" => value.Kind == JsonValueKind.Array,
-        "integer" => int.TryParse(value.Text, CultureInfo.InvariantCulture, out _),
+
+        // Programs write 3.0 for 3, but 1.000 may mean a thousand.
+        "integer" => int.TryParse(
+            value.Text is [.. var whole, '.', '0'] ? whole : value.Text, NumberStyles.AllowLeadingSign,
+            CultureInfo.InvariantCulture, out _),
         "number" => double.TryParse(value.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out double number)
             && double.IsFinite(number),
         "boolean" => bool.TryParse(value.Text, out _),

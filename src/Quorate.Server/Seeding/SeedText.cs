@@ -144,10 +144,18 @@ internal sealed partial class SeedText
         catch (YamlException e)
         {
             // For a tab, the parser names the line on which the block begins.
-            int tab = Array.FindIndex(text.Split('\n'), static line => line.TrimStart(' ').StartsWith('\t')) + 1;
+            string[] lines = text.Split('\n');
+            int tab = Array.FindIndex(lines, static line => line.TrimStart(' ').StartsWith('\t')) + 1;
+            long at = Math.Max(e.Start.Line, _line);
+            string reason = lines.ElementAtOrDefault((int)at - 1) switch
+            {
+                ['`', '`', '`', ..] => "remove the lines of the Markdown code fence",
+                { } line when line.Contains('\u00A0', StringComparison.Ordinal) => "replace the non-breaking spaces",
+                _ => e.Message.TrimEnd('.'),
+            };
             throw tab > 0 && (tab == e.Start.Line || e.Message.Contains(" tab", StringComparison.Ordinal))
                 ? Error(tab, "YAML must be indented with spaces, not with tabs")
-                : Error(Math.Max(e.Start.Line, _line), $"the text is not valid YAML: {e.Message.TrimEnd('.')}");
+                : Error(at, $"the text is not valid YAML: {reason}");
         }
         catch (Exception e) when (e is InvalidOperationException or ArgumentException)
         {

@@ -20,10 +20,12 @@ public sealed class SeedFileTests : IDisposable
     [InlineData("s3:| buckets:| - name: one|   objects: nowhere", 4, "is not a folder")]
     [InlineData("s3: {}|s3: {}", 2, "occurs twice")]
     [InlineData("s3:|\tbuckets: []", 2, "tabs")]
+    [InlineData("```yaml|s3: {}|```", 1, "code fence")]
+    [InlineData("s3: {}|etcd:\u00A0{}|kafka: {}", 2, "non-breaking")]
     [InlineData("s3: {}|---|etcd: {}", 3, "second document")]
     [InlineData("etcd:| keys:|  color: #fff", 3, "'color' must be a string")]
     [InlineData("redis:| keys:|  a: {list: []}", 3, "cannot be empty")]
-    [InlineData("kafka:| topics:| - name: a|   partitions: many", 4, "whole number")]
+    [InlineData("kafka:| topics:| - name: a|   partitions: 1.000", 4, "whole number")]
     [InlineData("kafka:| topics:| - name: a|   configs:|    retention.ms: soon", 5, "retention.ms")]
     [InlineData("sqs:| queues:| - name: a|   attributes:|    DelaySeconds: 901", 5, "0 to 900")]
     [InlineData("sqs:| queues:| - {name: a, deadLetterQueue: a, maxReceiveCount: 1}", 3, "dead letters")]
@@ -53,7 +55,7 @@ public sealed class SeedFileTests : IDisposable
 
     [Theory]
     [InlineData("---\r\nkafka:\r\n  topics:\r\n  - &a {name: 007, partitions: '2'}\r\n  - {<<: *a, name: 1.10}\r\ns3:")]
-    [InlineData("// A note\n{\"kafka\":\t{\"topics\": [\"007\", {\"name\": 1.10},]}}")]
+    [InlineData("// A note\n{\"kafka\":\t{\"topics\": [\"007\", {\"name\": 1.10, \"partitions\": 3.0},]}}")]
     public void Files_are_read_as_editors_save_them(string text) => Assert.All(
         [Encoding.UTF8, Encoding.Unicode, Encoding.ASCII],
         encoding => Assert.Equal(["007", "1.10"], new SeedFile(Save(text, encoding)).NamesIn("kafka")));

@@ -79,7 +79,7 @@ internal static class TableSeed
             ? new(Key(owner["partitionKey"]!, "HASH"), Key(sort, "RANGE"))
             : new(Key(owner["partitionKey"]!, "HASH"));
 
-        JsonNode Key(SeedNode key, string role)
+        JsonObject Key(SeedNode key, string role)
         {
             (string? known, string? type) = (types.GetValueOrDefault(key.Name), key["type"]?.Text);
             types[key.Name] = known is null || type is null || known == type
@@ -177,7 +177,8 @@ internal static class TableSeed
         string put = Body(
             table, $"\"Item\":{typed.ToJsonString()}", "\"ConditionExpression\":\"attribute_not_exists(#k)\"",
             $"\"ExpressionAttributeNames\":{{\"#k\":\"{JsonEncodedText.Encode(table.Key.Partition.Name)}\"}}");
-        string shown = string.Join(' ', key.Select(static one => one.Value!.AsObject().First().Value?.ToJsonString()));
+        string shown = string.Join(' ', key.Select(static one => $"{one.Value!.AsObject().First().Value}")
+            .Select(static text => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'"));
         var step = new SeedStep(at, "item", shown)
         {
             Scope = table.Name,
