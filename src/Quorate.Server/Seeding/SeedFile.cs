@@ -52,10 +52,6 @@ internal sealed class SeedFile
         }
     }
 
-    /// <summary>Returns the names of the definitions in a keyspace.</summary>
-    public IEnumerable<string> NamesIn(string keyspace) =>
-        _keyspaces.GetValueOrDefault(keyspace)?.Steps.Select(static step => step.Name) ?? [];
-
     private static SeedNode Load(SeedNode path) => File.Exists(path.FullPath)
         ? SeedText.Read(path.FullPath)
         : throw path.Error($"the file {path.FullPath} does not exist");

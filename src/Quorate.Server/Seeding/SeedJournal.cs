@@ -37,8 +37,9 @@ internal sealed class SeedJournal(INodeClient node)
     public async Task HoldAsync(Func<CancellationToken, Task> work, CancellationToken stop)
     {
         while (!await TryAsync([], releases: false, stop)) { await AwaitReleaseAsync(stop); }
-        using var expiry = new CancellationTokenSource(Lease * 0.8, node.Time);
-        using var held = CancellationTokenSource.CreateLinkedTokenSource(stop, expiry.Token);
+        using var held = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        await using ITimer expiry =
+            node.Time.CreateTimer(_ => held.Cancel(), null, Lease * 0.8, Timeout.InfiniteTimeSpan);
         Task working = work(held.Token);
         try
         {
@@ -47,7 +48,7 @@ internal sealed class SeedJournal(INodeClient node)
                 long sent = node.Time.GetTimestamp();
                 if (held.IsCancellationRequested || !await TryAsync([], releases: false, stop)) { continue; }
                 TimeSpan left = (Lease * 0.8) - node.Time.GetElapsedTime(sent);
-                if (left > TimeSpan.Zero) { expiry.CancelAfter(left); }
+                if (left > TimeSpan.Zero) { expiry.Change(left, Timeout.InfiniteTimeSpan); }
             }
 
             await working;

@@ -58,7 +58,8 @@ public sealed class SeedFileTests : IDisposable
     [InlineData("// A note\n{\"kafka\":\t{\"topics\": [\"007\", {\"name\": 1.10, \"partitions\": 3.0},]}}")]
     public void Files_are_read_as_editors_save_them(string text) => Assert.All(
         [Encoding.UTF8, Encoding.Unicode, Encoding.ASCII],
-        encoding => Assert.Equal(["007", "1.10"], new SeedFile(Save(text, encoding)).NamesIn("kafka")));
+        encoding => Assert.Equal(
+            ["007", "1.10"], new SeedFile(Save(text, encoding)).Keyspaces["kafka"].Steps.Select(step => step.Name)));
 
     [Fact]
     public void Aliases_cannot_fill_the_memory()

@@ -39,7 +39,7 @@ public class OtherKindTests
         Assert.Equal(
             [
                 "Access", "Auth", "BackupSchedule", "Cluster", "Exposure", "Health", "Keyspaces", "Maintenance",
-                "Placements", "Recovery", "Restores", "Transactions",
+                "Placements", "Recovery", "Restores", "Seeds", "Transactions",
             ],
             served.Select(static path => path.Split('/')[1].Split('.')[^1]).Distinct().Order(StringComparer.Ordinal));
         Assert.DoesNotContain("/etcdserverpb.Maintenance/HashKV", served);
