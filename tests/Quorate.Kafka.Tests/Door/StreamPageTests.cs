@@ -21,7 +21,7 @@ public sealed class StreamPageTests : IAsyncLifetime
 {
     private const int Gzip = 1;
 
-    private readonly KafkaDoor _door = new();
+    private readonly KafkaDoor _door = new(clock: FakeMemberClock.WithoutPauses(maxMilliseconds: 500));
     private readonly DoorClient _client;
 
     public StreamPageTests() => _client = _door.ConnectDashboard();

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Diagnostics;
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -19,7 +18,7 @@ internal sealed class RecordDecoder(StreamCall call, HttpClient registry, int ma
     private static readonly TimeSpan MaxTime = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<string, Task<Schema?>> _schemas = [];
-    private readonly long _begun = Stopwatch.GetTimestamp();
+    private readonly long _begun = call.Node.Time.GetTimestamp();
     private long _length;
 
     /// <summary>Adds the JSON text of a field to a message, or the reason why the field has none.</summary>
@@ -33,7 +32,7 @@ internal sealed class RecordDecoder(StreamCall call, HttpClient registry, int ma
         }
 
         // The page reads such a message again by itself when the user opens it.
-        if (_length > SchemaLoader.MaxLength || Stopwatch.GetElapsedTime(_begun) > MaxTime)
+        if (_length > SchemaLoader.MaxLength || call.Node.Time.GetElapsedTime(_begun) > MaxTime)
         {
             message["isUndecoded"] = true;
             return;

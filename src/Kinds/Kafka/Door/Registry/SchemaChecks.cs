@@ -86,7 +86,7 @@ internal static class SchemaChecks
             if (call.Head.Header("confluent-accept-unknown-properties") is not null)
             {
                 call.Json.WriteNumber("version", version);
-                call.Json.WriteString("guid", command.Schema.Fingerprint);
+                call.Json.WriteString("guid", new Guid(Fingerprints.BytesOf(command.Schema.Fingerprint)));
             }
 
             call.Json.WriteEndObject();

@@ -22,7 +22,7 @@ internal static class SchemaReads
     public static int IdOf(RegistryCall call)
     {
         int id = (Guid.TryParse(call.Parameter("guid"), out Guid guid)
-            ? SchemaQueries.IdOf(call.View, guid)
+            ? SchemaQueries.IdOf(call.View, Fingerprints.Of(guid.ToByteArray()))
             : RequestFields.NumberOf(call.Parameter("id")))
             ?? throw new RegistryException(RegistryError.SchemaNotFound, "Schema not found");
 
@@ -95,7 +95,7 @@ internal static class SchemaReads
             if (version.IsDeleted) { json.WriteBoolean("deleted", true); }
         }
 
-        json.WriteString("guid", schema.Fingerprint);
+        json.WriteString("guid", new Guid(Fingerprints.BytesOf(schema.Fingerprint)));
         json.WriteString("schemaType", schema.Type);
         if (!schema.References.IsEmpty)
         {

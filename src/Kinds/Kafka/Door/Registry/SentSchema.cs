@@ -41,7 +41,7 @@ internal sealed record SentSchema(StoredSchema Stored, Schema Parsed, long Bytes
             }
             : sent with { Text = parsed.Canonical }).ConfigureAwait(false);
         loader.CheckSize(stored.Text, stored.Text.Length - sent.Text.Length);
-        var fingerprint = new Guid(SHA256.HashData(stored.Encode()).AsSpan(0, 16));
+        UInt128 fingerprint = Fingerprints.Of(SHA256.HashData(stored.Encode()));
         return new(stored with { Fingerprint = fingerprint }, parsed, loader.Bytes);
     }
 

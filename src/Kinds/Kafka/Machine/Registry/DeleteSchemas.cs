@@ -57,7 +57,7 @@ public sealed record DeleteSchemas(string Subject, int Version, bool IsPermanent
             store.Delete(SchemaRows.Referrer(one.Subject, one.Version, version.Id));
         }
 
-        store.Put(SchemaRows.Schema(version.Id), version.Fingerprint.ToByteArray());
+        store.Put(SchemaRows.Schema(version.Id), Fingerprints.BytesOf(version.Fingerprint));
     }
 
     private RegistryReply Run(IStoreWriter store)

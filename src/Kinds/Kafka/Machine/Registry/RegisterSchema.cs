@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Kafka.Machine.Access;
@@ -119,12 +118,12 @@ public sealed record RegisterSchema(string Subject, StoredSchema Schema, int Id,
     // A counter would start again after a restore, or in a new keyspace of the same name.
     private int DeriveId(IStoreReader store)
     {
-        int place = (int)(BinaryPrimitives.ReadUInt64LittleEndian(Schema.Fingerprint.ToByteArray()) % IdCount);
+        int place = (int)((ulong)(Schema.Fingerprint & ulong.MaxValue) % IdCount);
         while (IsOfAnother(store, FirstId + place)) { place = (place + 1) % IdCount; }
         return FirstId + place;
     }
 
     private bool IsOfAnother(IStoreReader store, int id) =>
         store.TryGet(SchemaRows.Schema(id), out ReadOnlySpan<byte> value)
-        && !value.StartsWith(Schema.Fingerprint.ToByteArray());
+        && !value.StartsWith(Fingerprints.BytesOf(Schema.Fingerprint));
 }

@@ -9,7 +9,7 @@ public static class SchemaQueries
     public static StoredSchema? Find(IStoreReader store, int id)
     {
         if (!store.TryGet(SchemaRows.Schema(id), out ReadOnlySpan<byte> value)
-            || value.Length == SchemaRows.FingerprintBytes)
+            || value.Length == Fingerprints.Length)
         {
             return null;
         }
@@ -26,7 +26,7 @@ public static class SchemaQueries
         store.TryGet(SchemaRows.Schema(id), out ReadOnlySpan<byte> value) ? value.Length : 0;
 
     /// <summary>Returns the first id that a schema has had, or null.</summary>
-    public static int? IdOf(IStoreReader store, Guid fingerprint) =>
+    public static int? IdOf(IStoreReader store, UInt128 fingerprint) =>
         store.TryGet(SchemaRows.Id(fingerprint), out ReadOnlySpan<byte> id) ? SchemaRows.LastNumberIn(id) : null;
 
     /// <summary>Returns a version of a subject, or null.</summary>

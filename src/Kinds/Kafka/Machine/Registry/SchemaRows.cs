@@ -20,13 +20,11 @@ internal static class SchemaRows
     /// <summary>The second byte of every row.</summary>
     public const byte Kind = (byte)'S';
 
-    public const int FingerprintBytes = 16;
-
     private const int PrefixBytes = 3;
 
     public static byte[] Schema(int id) => Row('i', Number(id));
 
-    public static byte[] Id(Guid fingerprint) => Row('f', fingerprint.ToByteArray());
+    public static byte[] Id(UInt128 fingerprint) => Row('f', Fingerprints.BytesOf(fingerprint));
 
     public static byte[] Subjects(string prefix) => Row('v', Encoding.UTF8.GetBytes(prefix));
 
@@ -59,9 +57,6 @@ internal static class SchemaRows
         return bytes;
     }
 
-    public static Guid ReadFingerprint(ref ByteReader from) =>
-        from.Raw(FingerprintBytes) is { Length: FingerprintBytes } bytes ? new(bytes) : default;
-
     /// <summary>Reads the rows with a prefix. Neither UTF-8 nor a positive number begins with FF.</summary>
     public static IEnumerable<T> Scan<T>(IStoreReader store, byte[] prefix, Func<ICursor, T> read)
     {
@@ -76,8 +71,8 @@ internal static class SchemaRows
         return row[2..] switch
         {
             [(byte)'i', _, _, _, _] =>
-                value.Length == FingerprintBytes || (StoredSchema.Read(ref reader).IsValid && reader.AtEnd),
-            [(byte)'f', .. var fingerprint] => fingerprint.Length == FingerprintBytes && value.Length == 4,
+                value.Length == Fingerprints.Length || (StoredSchema.Read(ref reader).IsValid && reader.AtEnd),
+            [(byte)'f', .. var fingerprint] => fingerprint.Length == Fingerprints.Length && value.Length == 4,
             [(byte)'v', _, .., 0, _, _, _, _] => SubjectVersion.Read(row, value).Id > 0,
             [(byte)'u' or (byte)'r', .. var rest] => rest.Length >= 10,
             [(byte)'c', ..] => SubjectSettings.Read(ref reader).IsValid && reader.AtEnd,

@@ -8,7 +8,7 @@ namespace Quorate.Kafka.Machine.Registry;
 /// <param name="Subject">The subject of the other schema.</param>
 /// <param name="Version">Its version.</param>
 /// <param name="Fingerprint">Identifies the other schema, because version numbers can be used again.</param>
-public sealed record StoredReference(string Name, string Subject, int Version, Guid Fingerprint);
+public sealed record StoredReference(string Name, string Subject, int Version, UInt128 Fingerprint);
 
 /// <summary>A schema, which the machine does not parse.</summary>
 /// <param name="Fingerprint">A hash of all other fields. Clients know it as the schema's GUID.</param>
@@ -16,7 +16,7 @@ public sealed record StoredReference(string Name, string Subject, int Version, G
 /// <param name="Text">Its canonical or normalized text.</param>
 /// <param name="References">Its direct references.</param>
 public sealed record StoredSchema(
-    Guid Fingerprint, string Type, string Text, ImmutableArray<StoredReference> References)
+    UInt128 Fingerprint, string Type, string Text, ImmutableArray<StoredReference> References)
 {
     /// <summary>The names of the formats.</summary>
     public static ImmutableArray<string> Types { get; } = ["JSON", "PROTOBUF", "AVRO"];
@@ -27,7 +27,7 @@ public sealed record StoredSchema(
     public byte[] Encode()
     {
         var to = new ByteWriter(Text.Length + 64);
-        to.Raw(Fingerprint.ToByteArray());
+        to.Raw(Fingerprints.BytesOf(Fingerprint));
         to.Text(Type);
         to.Text(Text);
         to.VarUInt((ulong)References.Length);
@@ -36,7 +36,7 @@ public sealed record StoredSchema(
             to.Text(reference.Name);
             to.Text(reference.Subject);
             to.VarInt(reference.Version);
-            to.Raw(reference.Fingerprint.ToByteArray());
+            to.Raw(Fingerprints.BytesOf(reference.Fingerprint));
         }
 
         return to.ToArray();
@@ -44,11 +44,11 @@ public sealed record StoredSchema(
 
     internal static StoredSchema Read(ref ByteReader from)
     {
-        (Guid fingerprint, string type, string text) = (SchemaRows.ReadFingerprint(ref from), from.Text(), from.Text());
+        (UInt128 fingerprint, string type, string text) = (Fingerprints.Read(ref from), from.Text(), from.Text());
         var references = new List<StoredReference>();
         for (int left = from.Count(from.Remaining); left > 0 && !from.Failed; left--)
         {
-            references.Add(new(from.Text(), from.Text(), from.VarInt32(), SchemaRows.ReadFingerprint(ref from)));
+            references.Add(new(from.Text(), from.Text(), from.VarInt32(), Fingerprints.Read(ref from)));
         }
 
         return new(fingerprint, type, text, [.. references]);

@@ -8,7 +8,7 @@ namespace Quorate.Kafka.Machine.Registry;
 /// <param name="Id">The id of its schema.</param>
 /// <param name="Fingerprint">The fingerprint of its schema.</param>
 /// <param name="IsDeleted">True after a soft deletion.</param>
-public sealed record SubjectVersion(string Subject, int Number, int Id, Guid Fingerprint, bool IsDeleted)
+public sealed record SubjectVersion(string Subject, int Number, int Id, UInt128 Fingerprint, bool IsDeleted)
 {
     /// <summary>Stands for the highest number.</summary>
     public const int Latest = -1;
@@ -18,14 +18,14 @@ public sealed record SubjectVersion(string Subject, int Number, int Id, Guid Fin
         var from = new ByteReader(value);
         return new(
             SchemaRows.SubjectIn(row), SchemaRows.LastNumberIn(row), from.VarInt32(),
-            SchemaRows.ReadFingerprint(ref from), from.Bool());
+            Fingerprints.Read(ref from), from.Bool());
     }
 
     internal void Put(IStoreWriter store)
     {
         var value = new ByteWriter(32);
         value.VarInt(Id);
-        value.Raw(Fingerprint.ToByteArray());
+        value.Raw(Fingerprints.BytesOf(Fingerprint));
         value.Bool(IsDeleted);
         store.Put(SchemaRows.Version(Subject, Number), value.Written);
         store.Put(SchemaRows.Use(this), []);
