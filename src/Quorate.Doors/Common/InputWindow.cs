@@ -14,11 +14,13 @@ internal sealed class InputWindow(long limit, TimeProvider clock)
     /// <summary>What a door counts for the objects of a request in flight, beside its bytes.</summary>
     public const int RequestBytes = 160;
 
+    /// <summary>The allowances that a socket's input pipe holds. The kernel buffers what follows.</summary>
+    public const int UnreadSteps = 4;
+
     private const int ShortBytes = 4096;
     private const int Growth = 4; // A door may count this much for each byte, once it has parsed the requests.
     private const int LongLine = 64;
     private const int MaxRunBytes = 64 * 1024;
-    private const int UnreadSteps = 4; // As much as a socket's pipe holds.
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 
@@ -45,8 +47,11 @@ internal sealed class InputWindow(long limit, TimeProvider clock)
     /// <summary>The number of connections that wait for a turn.</summary>
     public int Waiting => Volatile.Read(ref _waiting);
 
+    /// <summary>The number of open connections.</summary>
+    public int Connections => Volatile.Read(ref _connections);
+
     // The heap has room for all that a few connections can hold.
-    private bool IsCounting => Volatile.Read(ref _connections) > 2 * limit / RequestMemory.SmallBytes;
+    private bool IsCounting => Connections > 2 * limit / RequestMemory.SmallBytes;
 
     private bool IsFull => Total >= limit || Waiting > 0;
 

@@ -8,7 +8,6 @@ using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -228,20 +227,16 @@ public sealed class DoorHost : IAsyncDisposable
 
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore();
-        if (Platform.HasEpoll)
+        Func<EndPoint, SocketThreads>? threads = Platform.HasEpoll ? StartSocketThreads() : null;
+        builder.Services.AddSingleton<IConnectionListenerFactory>(services => new SocketTransport(
+            threads, services.GetRequiredService<IMemoryPoolFactory<byte>>().Create(new() { Owner = "quorate" }))
         {
-            Func<EndPoint, SocketThreads> threads = StartSocketThreads();
-            builder.Services.AddSingleton<IConnectionListenerFactory>(
-                services => new SocketTransport(threads, services.GetRequiredService<IMemoryPoolFactory<byte>>().Create(new MemoryPoolOptions { Owner = "quorate" }))
-                {
-                    Window = Input,
-                    KeyspaceOf = address => KeyspaceOf(_doors.SelectMany(static door => door.Ports)
-                        .FirstOrDefault(port => ReferenceEquals(port.Address, address))),
-                });
-        }
-
+            Window = Input,
+            Supervisor = Options.Supervisor,
+            KeyspaceOf = address => KeyspaceOf(_doors.SelectMany(static door => door.Ports)
+                .FirstOrDefault(port => ReferenceEquals(port.Address, address))),
+        });
         builder.Services.AddSingleton<IConnectionListenerFactory>(_http1);
-        builder.Services.Configure<SocketTransportOptions>(static sockets => sockets.CreateBoundListenSocket = ClientSockets.Bind);
         builder.Services.AddSingleton<IHostLifetime>(new OwnersLifetime());
         builder.Services.Configure<HostOptions>(static host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan);
         builder.Logging.AddProvider(new KestrelLog(_log));

@@ -42,7 +42,6 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private const int MostReceivesAtOnce = 8; // Then others have their turn.
     private const int LargeReceiveCost = 4; // A large receive counts as this many of them.
     private const int MaxBurstBytes = 32 * 1024; // As much as those receives take.
-    private const int UnreadAllowances = 4; // Outside the memory budget. The kernel buffers what follows.
 
     private static int _open; // The connections of the process, which share its heap.
 
@@ -89,7 +88,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         _threads = threads;
         var allowance = ConnectionAllowance.For(
             Volatile.Read(ref _open), GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
-        _input = new Pipe(Options(_reading, UnreadAllowances * allowance.Bytes, memory));
+        _input = new Pipe(Options(_reading, InputWindow.UnreadSteps * allowance.Bytes, memory));
         _output = new Pipe(Options(_sending, allowance.Bytes, memory));
         _bulkRoom = (allowance.Bytes / 2) + 1; // The pool rounds this up to the allowance.
         _burstBytes = Math.Min(allowance.Bytes, MaxBurstBytes);

@@ -3,7 +3,7 @@ using Quorate.Doors.Common;
 
 namespace Quorate.Doors.Sockets;
 
-/// <summary>The input of a <see cref="SocketConnection"/>. It reports when its user waits for more.</summary>
+/// <summary>The input of a client's connection. It reports when its user waits for more.</summary>
 internal sealed class SocketReader(PipeReader pipe, InputWindow.Turn turn) : PipeReader
 {
     /// <inheritdoc/>

@@ -70,7 +70,7 @@ internal sealed class SocketThreads : IDisposable
         _stallChecks = supervisor.Every(TaskName, StallPeriod, AddPlaceIfBlocked);
     }
 
-    /// <summary>Takes the failures of the threads and of the listeners.</summary>
+    /// <summary>Takes the failures of the threads.</summary>
     public Supervisor Supervisor { get; }
 
     /// <summary>Threads started so far.</summary>

@@ -3,19 +3,23 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Doors.Common;
+using Quorate.Node.Health;
 
 namespace Quorate.Doors.Sockets;
 
-/// <summary>Where Kestrel gets its connections from on Linux; elsewhere from its own transport.</summary>
-/// <param name="threadsOf">Returns the threads that serve the connections of an address.</param>
+/// <summary>Accepts the connections of clients for Kestrel.</summary>
+/// <param name="threadsOf">Returns the threads that serve the connections of an address; null without epoll.</param>
 /// <param name="memory">Of the connections' pipes, and of Kestrel's parsers on them.</param>
-internal sealed class SocketTransport(Func<EndPoint, SocketThreads> threadsOf, MemoryPool<byte> memory)
+internal sealed class SocketTransport(Func<EndPoint, SocketThreads>? threadsOf, MemoryPool<byte> memory)
     : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     private const int Backlog = 512; // As Kestrel's.
 
-    /// <summary>Limits the input of all connections together. Default: nothing does.</summary>
-    public InputWindow? Window { get; init; }
+    /// <summary>Limits the input of all connections together. Default: 2 GiB.</summary>
+    public InputWindow Window { get; init; } = new(int.MaxValue, DoorScheduler.Pool);
+
+    /// <summary>Takes the failures of the listeners.</summary>
+    public Supervisor Supervisor { get; init; } = Supervisor.None;
 
     /// <summary>Returns the keyspace that an address serves.</summary>
     public Func<EndPoint, string> KeyspaceOf { get; init; } = static _ => "";
@@ -38,11 +42,11 @@ internal sealed class SocketTransport(Func<EndPoint, SocketThreads> threadsOf, M
             throw new AddressInUseException(e.Message, e);
         }
 
-        return new(new Listener(socket, threadsOf(endpoint), memory, Window, KeyspaceOf(endpoint)));
+        return new(new Listener(socket, threadsOf?.Invoke(endpoint), memory, this, KeyspaceOf(endpoint)));
     }
 
     private sealed class Listener(
-        Socket socket, SocketThreads threads, MemoryPool<byte> memory, InputWindow? window, string keyspace)
+        Socket socket, SocketThreads? threads, MemoryPool<byte> memory, SocketTransport owner, string keyspace)
         : IConnectionListener
     {
         private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
@@ -58,7 +62,8 @@ internal sealed class SocketTransport(Func<EndPoint, SocketThreads> threadsOf, M
                 {
                     accepted = await socket.AcceptAsync(cancellationToken).ConfigureAwait(false);
                     accepted.NoDelay = true;
-                    var connection = new SocketConnection(accepted, threads, memory, window, keyspace);
+                    if (threads is null) { return new PortableConnection(accepted, memory, owner.Window, keyspace); }
+                    var connection = new SocketConnection(accepted, threads, memory, owner.Window, keyspace);
                     connection.Start();
                     return connection;
                 }
@@ -76,7 +81,7 @@ internal sealed class SocketTransport(Func<EndPoint, SocketThreads> threadsOf, M
                 {
                     // Kestrel would never accept a connection on this port again.
                     accepted?.Dispose();
-                    await Task.Delay(threads.Supervisor.Report("accept", e), cancellationToken).ConfigureAwait(false);
+                    await Task.Delay(owner.Supervisor.Report("accept", e), cancellationToken).ConfigureAwait(false);
                 }
             }
         }

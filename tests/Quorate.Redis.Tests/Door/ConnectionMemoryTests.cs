@@ -27,7 +27,7 @@ public sealed class ConnectionMemoryTests
     [InlineData("BLMOVE a b LEFT LEFT 0", 14_000)]
     public async Task An_idle_or_blocked_connection_holds_little(string blocking, int maxBytes)
     {
-        Assert.SkipUnless(Platform.HasEpoll, "this transport needs epoll; other systems use Kestrel's");
+        Assert.SkipUnless(Platform.HasEpoll, "this transport needs epoll");
         using var stops = new CancellationTokenSource(Eventually.Deadline);
         using var threads = new SocketThreads(Supervisor.None);
         await using IConnectionListener listener = await new SocketTransport(_ => threads, MemoryPool<byte>.Shared)

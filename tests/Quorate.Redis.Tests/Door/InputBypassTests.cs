@@ -68,7 +68,7 @@ public sealed class InputBypassTests
     // After the test, the waiting connection must notice that the client closes, or that the server stops.
     private static async Task RunAsync(Func<NetworkStream, InputBypass, Task> test, bool stopsServer = false)
     {
-        Assert.SkipUnless(Platform.HasEpoll, "this transport needs epoll; other systems use Kestrel's");
+        Assert.SkipUnless(Platform.HasEpoll, "this transport needs epoll");
         using var threads = new SocketThreads(Supervisor.None);
         await using IConnectionListener listener = await new SocketTransport(_ => threads, MemoryPool<byte>.Shared)
             .BindAsync(new IPEndPoint(IPAddress.Loopback, 0));

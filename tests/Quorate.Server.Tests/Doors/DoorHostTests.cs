@@ -45,7 +45,7 @@ public sealed class DoorHostTests : IDisposable
     [Fact]
     public async Task The_ports_of_default_have_their_own_socket_threads()
     {
-        Assert.SkipUnless(Platform.HasEpoll, "other systems use Kestrel's transport");
+        Assert.SkipUnless(Platform.HasEpoll, "other systems have no socket threads");
         var door = new TestDoor([Port("http"), Port("redis", "cache"), Port("http", "default")], NameThreadsAsync);
         await using DoorHost host = await Start(door);
         string[] expected = ["quorate-door\n", "quorate-door-2\n", "quorate-door\n"];

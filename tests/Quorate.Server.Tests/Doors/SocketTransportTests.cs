@@ -25,7 +25,7 @@ public sealed class SocketTransportTests : IAsyncDisposable
 
     public SocketTransportTests()
     {
-        Assert.SkipUnless(Platform.HasEpoll, "this transport needs epoll; other systems use Kestrel's");
+        Assert.SkipUnless(Platform.HasEpoll, "this transport needs epoll");
         _threads = new(Supervisor.None);
     }
 
@@ -39,9 +39,10 @@ public sealed class SocketTransportTests : IAsyncDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_long_echo_is_what_was_sent(bool isInline)
+    [InlineData(false, true)]
+    public async Task A_long_echo_is_what_was_sent(bool isInline, bool isPortable = false)
     {
-        (Socket client, ConnectionContext server) = await Connect();
+        (Socket client, ConnectionContext server) = await Connect(isPortable);
         if (isInline) { GoInline(server); }
         byte[] sent = new byte[20 * 1024 * 1024];
         new Random(1).NextBytes(sent);
@@ -77,10 +78,12 @@ public sealed class SocketTransportTests : IAsyncDisposable
         client.Dispose();
     }
 
-    [Fact]
-    public async Task What_was_written_before_the_end_still_arrives()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task What_was_written_before_the_end_still_arrives(bool isPortable)
     {
-        (Socket client, ConnectionContext server) = await Connect();
+        (Socket client, ConnectionContext server) = await Connect(isPortable);
         byte[] answer = new byte[3_000_000];
         answer[^1] = 7;
         ValueTask<FlushResult> writing = server.Transport.Output.WriteAsync(answer);
@@ -96,10 +99,12 @@ public sealed class SocketTransportTests : IAsyncDisposable
         client.Dispose();
     }
 
-    [Fact]
-    public async Task A_client_that_is_still_sending_gets_the_last_reply()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_client_that_is_still_sending_gets_the_last_reply(bool isPortable)
     {
-        (Socket client, ConnectionContext server) = await Connect();
+        (Socket client, ConnectionContext server) = await Connect(isPortable);
         await using var stream = new NetworkStream(client, ownsSocket: true);
         await server.Transport.Output.WriteAsync("too large"u8.ToArray());
         await server.DisposeAsync().AsTask().WaitAsync(Longest);
@@ -120,10 +125,12 @@ public sealed class SocketTransportTests : IAsyncDisposable
         Assert.Equal(0, await stream.ReadAsync(new byte[1]).AsTask().WaitAsync(Longest));
     }
 
-    [Fact]
-    public async Task A_client_that_resets_ends_reads_and_writes()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_client_that_resets_ends_reads_and_writes(bool isPortable)
     {
-        (Socket client, ConnectionContext server) = await Connect();
+        (Socket client, ConnectionContext server) = await Connect(isPortable);
         var closed = new TaskCompletionSource();
         using CancellationTokenRegistration told = server.ConnectionClosed.Register(closed.SetResult);
         Task<ReadResult> reading = server.Transport.Input.ReadAsync().AsTask();
@@ -135,10 +142,12 @@ public sealed class SocketTransportTests : IAsyncDisposable
         await server.DisposeAsync().AsTask().WaitAsync(Longest);
     }
 
-    [Fact]
-    public async Task An_abort_ends_a_write_to_a_client_that_reads_nothing()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_abort_ends_a_write_to_a_client_that_reads_nothing(bool isPortable)
     {
-        (Socket client, ConnectionContext server) = await Connect();
+        (Socket client, ConnectionContext server) = await Connect(isPortable);
         Task<ReadResult> reading = server.Transport.Input.ReadAsync().AsTask();
         Task<FlushResult> writing = server.Transport.Output.WriteAsync(new byte[50_000_000]).AsTask();
         await RealTime.PassAsync(50);
@@ -232,6 +241,26 @@ public sealed class SocketTransportTests : IAsyncDisposable
         int blocks = 0;
         foreach (ReadOnlyMemory<byte> _ in read.Buffer) { blocks++; }
         Assert.Equal(receives, blocks);
+    }
+
+    [Fact]
+    public async Task Without_epoll_input_also_waits_in_the_kernel_until_the_window_has_room()
+    {
+        var window = new InputWindow(1024, new FakeTime());
+        InputWindow.Turn other = window.Open("", 4096, static () => { });
+        other.TryReceive(1000); // It takes the window and the reserve.
+        _listener = await new SocketTransport(threadsOf: null, MemoryPool<byte>.Shared) { Window = window }
+            .BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
+        (Socket client, ConnectionContext server) = await Connect();
+        await client.SendAsync(new byte[1000]);
+        client.Dispose();
+        await Eventually.TrueAsync(() => window.Waiting == 1);
+        Assert.False(server.Transport.Input.TryRead(out _));
+        other.Close();
+        Assert.Equal(1000, (await server.Transport.Input.ReadAsync().AsTask().WaitAsync(Longest)).Buffer.Length);
+        Assert.True(server.Features.Get<InputWindow.Turn>()!.IsAbandoned);
+        await server.DisposeAsync().AsTask().WaitAsync(Longest);
+        Assert.Equal((0, 0L), (window.Connections, window.Total));
     }
 
     // Goal: a slow disk stops those who read from it, and nobody else.
@@ -400,9 +429,9 @@ public sealed class SocketTransportTests : IAsyncDisposable
         socket.SendsInline = true;
     }
 
-    private async Task<(Socket Client, ConnectionContext Server)> Connect()
+    private async Task<(Socket Client, ConnectionContext Server)> Connect(bool isPortable = false)
     {
-        _listener ??= await new SocketTransport(_ => _threads, MemoryPool<byte>.Shared)
+        _listener ??= await new SocketTransport(isPortable ? null : _ => _threads, MemoryPool<byte>.Shared)
             .BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
         var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await client.ConnectAsync(_listener.EndPoint);

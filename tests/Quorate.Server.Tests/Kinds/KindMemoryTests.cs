@@ -98,7 +98,6 @@ public sealed class KindMemoryTests
     [MemberData(nameof(Kinds))]
     public async Task Connections_wait_for_room_for_their_input_and_are_all_served(string name)
     {
-        Assert.SkipUnless(Platform.HasEpoll, "this transport needs epoll; other systems use Kestrel's");
         KindSample kind = KindSample.All.Single(one => one.Name == name);
         await using KindDoor door = await KindDoor.OpenAsync(kind, _memory, new() { HeapBytes = 3 * MiB });
         using KindConnection client = door.Connect();
