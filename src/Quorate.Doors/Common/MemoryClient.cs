@@ -77,7 +77,7 @@ internal sealed class MemoryClient : IDisposable
         set => _isWriting = value;
     }
 
-    /// <summary>True if its replies may hold the only copy of a job, so that they must not be dropped.</summary>
+    /// <summary>True if its replies may hold the only copy of a job, so that they overdraw without a limit.</summary>
     public bool TakesJobs { get; set; }
 
     /// <summary>True while the connection cannot send, because its client does not read.</summary>
@@ -87,7 +87,8 @@ internal sealed class MemoryClient : IDisposable
     public TimeSpan BlockedTime { get; private set; }
 
     /// <summary>True if the connection has been unable to send for the stall timeout, and may be closed.</summary>
-    public bool HasStoppedReading => _isBlocked && !TakesJobs && IsOverdue(Volatile.Read(ref _blockedSince));
+    public bool HasStoppedReading => _isBlocked && Scheduler.GetElapsedTime(Volatile.Read(ref _blockedSince))
+        >= (TakesJobs ? MemoryQueue.JobStallTimeout : MemoryQueue.StallTimeout);
 
     /// <summary>True if the stall timeout has passed since a timestamp.</summary>
     public bool IsOverdue(long since) => Scheduler.GetElapsedTime(since) >= MemoryQueue.StallTimeout;

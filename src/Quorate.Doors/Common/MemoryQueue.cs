@@ -19,6 +19,9 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
     /// <summary>How long a connection may hold memory without progress while others wait.</summary>
     public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>The same for unread replies that may hold a job. A busy worker gets time to return to them.</summary>
+    public static readonly TimeSpan JobStallTimeout = TimeSpan.FromSeconds(50);
+
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
@@ -29,6 +32,7 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
     private MemoryShare? _overdraft;
     private MemoryShare? _secondOverdraft; // Of another keyspace, while the first one is slow.
     private long _overdraftSince;
+    private long _checkedAt;
     private ITimer? _check; // One timer serves all connections that wait.
     private bool _hasOrdinaryWaiter;
     private volatile bool _hasQueue;
@@ -42,6 +46,18 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
     /// <summary>True if a keyspace should run no further request whose reply will overdraw.</summary>
     public bool IsExhaustedBy(string keyspace) =>
         Overdrawn > memory.Bytes && _overdrawn.HeldBy(keyspace) > memory.Bytes / 8;
+
+    /// <summary>Ends stalls once a second for connections that wait outside the queue.</summary>
+    public void NoteWaiting(DoorScheduler scheduler)
+    {
+        lock (_gate)
+        {
+            if (scheduler.GetElapsedTime(_checkedAt) < CheckInterval) { return; }
+            _checkedAt = scheduler.GetTimestamp();
+        }
+
+        scheduler.Begin(EndStalls);
+    }
 
     /// <inheritdoc cref="MemoryShare.TryGrow"/>
     public bool TryGrow(MemoryShare share, long bytes, bool isAhead = false)
@@ -139,7 +155,10 @@ internal sealed class MemoryQueue(RequestMemory memory, long maxBytes, bool hold
 
         foreach (MemoryShare share in stalled)
         {
-            share.Client.Disconnect($"it held memory for {StallTimeout.TotalSeconds} s without progress");
+            TimeSpan time = share.Client is { TakesJobs: true, HasStoppedReading: true }
+                ? JobStallTimeout
+                : StallTimeout;
+            share.Client.Disconnect($"it held memory for {time.TotalSeconds} s without progress");
         }
     }
 

@@ -216,6 +216,22 @@ public sealed class ReceiveBufferTests : IDisposable
         Assert.Equal((0, true), (closed, clients[1].Replies.Bytes > 0));
     }
 
+    [Theory]
+    [InlineData("aaa", false, 1)]
+    [InlineData("a", true, 1)]
+    [InlineData("a", false, 0)]
+    public void A_worker_that_never_reads_is_closed_if_others_wait(string keyspaces, bool waitsOutside, int expected)
+    {
+        int closed = 0;
+        MemoryClient worker = WaitForReplies(keyspaces, () => closed++)[0];
+        worker.TakesJobs = true;
+        _ = worker.WatchAsync(new ValueTask<int>(new TaskCompletionSource<int>().Task)).AsTask();
+        _scheduler.Advance(MemoryQueue.JobStallTimeout);
+        if (waitsOutside) { _memory.Replies.NoteWaiting(_scheduler); }
+        _scheduler.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal(expected, closed);
+    }
+
     private MemoryClient[] WaitForReplies(string keyspaces, Action close)
     {
         _memory.Add(_memory.Bytes);

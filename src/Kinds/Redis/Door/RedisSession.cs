@@ -423,7 +423,7 @@ internal sealed class RedisSession
         return spec;
     }
 
-    // A pooled connection that has once run a script must not hold the memory of later replies for ever.
+    // A pooled connection that has once run a script must not overdraw with all its later replies.
     private void NoteJobs(CommandSpec spec)
     {
         MemoryClient client = Output.Client;

@@ -228,10 +228,11 @@ internal sealed partial class BatchRunner
             : null;
         if (room is not null)
         {
-            // The replies of parts overdraw, and those with jobs are never dropped.
+            // The replies of parts overdraw, and those with jobs do so without a limit.
             while (session.Output.Client is { TakesJobs: true, Replies.Bytes: 0 }
                 && _keyspace.Memory.Replies.IsExhaustedBy(_keyspace.Name))
             {
+                _keyspace.Memory.Replies.NoteWaiting(session.Output.Client.Scheduler);
                 await _keyspace.Scheduler.DelayAsync(OverdrawnPause, session.Stops).ConfigureAwait(false);
             }
 
