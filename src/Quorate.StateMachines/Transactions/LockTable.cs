@@ -17,6 +17,9 @@ public sealed class LockSet
     /// </summary>
     public bool IsReservation { get; set; }
 
+    /// <summary>True if the driver may renew the locks for as long as a slow command runs.</summary>
+    public bool MayBeRenewed { get; set; }
+
     /// <summary>The names, each with true if the lock is exclusive.</summary>
     internal IReadOnlyDictionary<byte[], bool> All => _locks;
 

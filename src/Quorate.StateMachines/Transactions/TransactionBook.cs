@@ -20,6 +20,7 @@ public sealed class TransactionBook : IShardTransactions
     private static readonly TransactionReply Aborted = new(TransactionStatus.Aborted);
 
     private readonly Dictionary<AttemptId, long> _preparedAt = [];
+    private readonly Dictionary<AttemptId, LogIndex> _renewed = []; // See StoredPart.HeldSince.
     private readonly OutcomeCleaner _outcomes = new();
     private TransactionHead _head = TransactionHead.Empty;
     private int _locks;
@@ -61,11 +62,13 @@ public sealed class TransactionBook : IShardTransactions
         _outcomes.Open(store, outcomesOfSlot);
         _head = TransactionHead.Read(store);
         _preparedAt.Clear();
+        _renewed.Clear();
         _locks = 0;
         foreach (PreparedPart part in ReferenceEquals(_head, TransactionHead.Empty) ? [] : PreparedPart.ReadAll(store))
         {
             _preparedAt.Add(part.Attempt, part.Clock);
             _locks += part.Locks;
+            if (StoredPart.Find(store, part.Attempt)!.HeldSince is { } since) { _renewed.Add(part.Attempt, since); }
         }
 
         SetDeadline();
@@ -173,10 +176,7 @@ public sealed class TransactionBook : IShardTransactions
         Reply(TransactionStatus.Invalid, Encoding.UTF8.GetBytes(what));
 
     private static PartRun RunOf(PartMode mode, AttemptId attempt, long clock, HybridTime stampedAt) =>
-        new(mode, clock, stampedAt, HashOf(attempt));
-
-    private static ulong HashOf(AttemptId attempt) =>
-        unchecked((attempt.Sequence * 0x9E3779B97F4A7C15) ^ attempt.Driver);
+        new(mode, clock, stampedAt, unchecked((attempt.Sequence * 0x9E3779B97F4A7C15) ^ attempt.Driver));
 
     private static TransactionReply ApplyResolve(AttemptId attempt, IStoreWriter store)
     {
@@ -226,16 +226,17 @@ public sealed class TransactionBook : IShardTransactions
         var part = new StoredPart(
             new(prepare.Attempt, prepare.Coordinator, command.Index, command.Clock, count), command.StampedAt,
             [.. locks.All.Keys], prepare.Part, results.WrittenMemory);
+        if (reserved?.Part.Span.SequenceEqual(prepare.Part.Span) == true && command.Level >= FeatureLevel.FifthRelease)
+        {
+            part = part with { HeldSince = reserved.HeldSince ?? reserved.Header.PreparedIn };
+            NoteRenewal(prepare.Attempt, part.HeldSince.Value, command.Index);
+        }
+
         part.Write(store);
         if (reserved is not null) { Release(reserved, store); }
         LockTable.Take(store, locks, prepare.Attempt, prepare.Age);
         _preparedAt.Add(prepare.Attempt, command.Clock);
         _locks += count;
-        if (reserved?.Part.Span.SequenceEqual(prepare.Part.Span) == true && command.Level >= FeatureLevel.FifthRelease)
-        {
-            NoteRenewal(reserved.Header.Attempt, prepare.Attempt);
-        }
-
         return Vote(part);
     }
 
@@ -319,7 +320,8 @@ public sealed class TransactionBook : IShardTransactions
             if (reserved is not null && gate.Level == GateLevel.Prepare) { continue; }
 
             // The locks cannot drain before a slow command ends, so until then other keys stay available.
-            if (AwaitsReservation(gate) && !LockTable.Overlaps(store, locks)) { continue; }
+            bool isOpen = locks.MayBeRenewed ? AwaitsReservation(gate) : gate.IsDrain && _renewed.Count > 0;
+            if (isOpen && !LockTable.Overlaps(store, locks)) { continue; }
             if (gate.Level >= level && (gate.Age == 0 || age > gate.Age)) { return TransactionStatus.Conflict; }
         }
 
@@ -329,18 +331,17 @@ public sealed class TransactionBook : IShardTransactions
         return status;
     }
 
-    // A gate awaits only one reservation. Slow commands that overlap could otherwise keep it open for ever.
-    private void NoteRenewal(AttemptId earlier, AttemptId attempt)
+    private void NoteRenewal(AttemptId attempt, LogIndex heldSince, LogIndex entry)
     {
-        foreach (Gate gate in _head.Gates)
+        _renewed.Add(attempt, heldSince);
+        foreach (Gate gate in _head.Gates.Where(static gate => gate is { IsDrain: true, ChangedIn.Value: 0 }))
         {
-            if (!gate.IsDrain || (gate.Awaited != 0 && gate.Awaited != HashOf(earlier))) { continue; }
-            _head = _head with { Gates = _head.Gates.Replace(gate, gate with { Awaited = HashOf(attempt) }) };
+            _head = _head with { Gates = _head.Gates.Replace(gate, gate with { ChangedIn = entry }) };
         }
     }
 
-    private bool AwaitsReservation(Gate gate) =>
-        gate is { IsDrain: true, Awaited: not 0 } && _preparedAt.Keys.Select(HashOf).Contains(gate.Awaited);
+    // Only the reservations that precede a gate admit further ones. Slow commands could otherwise overlap for ever.
+    private bool AwaitsReservation(Gate gate) => gate.IsDrain && _renewed.Values.Any(since => since < gate.ChangedIn);
 
     private TransactionStatus Run(
         in CommittedCommand command, ReadOnlyMemory<byte> part, in PartRun run, ITransactionParts parts,
@@ -362,6 +363,7 @@ public sealed class TransactionBook : IShardTransactions
     private void Release(StoredPart part, IStoreWriter store)
     {
         _preparedAt.Remove(part.Header.Attempt);
+        _renewed.Remove(part.Header.Attempt);
         store.Delete(TransactionRows.Part(part.Header.Attempt));
         LockTable.Release(store, part.Locks, part.Header.Attempt);
         _locks -= part.Locks.Length;
@@ -439,7 +441,7 @@ public sealed class TransactionBook : IShardTransactions
             Gate earlier = _head.Gates.FirstOrDefault(static other => other.IsDrain);
             if (gate.IsDrain && (earlier.Age == gate.Age || AwaitsReservation(earlier)))
             {
-                gate = gate with { Awaited = earlier.Awaited };
+                gate = gate with { ChangedIn = earlier.ChangedIn };
             }
         }
 

@@ -26,18 +26,11 @@ public readonly record struct Gate(ulong Owner, GateLevel Level, ulong Age, long
     /// <summary>The owner of the one gate that starving requests and splits share.</summary>
     public const ulong DrainOwner = 0;
 
-    /// <summary>For <see cref="GateLevel.Write"/>: the last entry that closed the gate or passed it.</summary>
-    public LogIndex ChangedIn { get; init; }
-
     /// <summary>
-    /// For the gate of <see cref="DrainOwner"/>: the hash of the attempt that holds the first reservation which was
-    /// renewed behind it, or 0. It is stored in the place of <see cref="ChangedIn"/>.
+    /// For <see cref="GateLevel.Write"/>: the last entry that closed the gate or passed it. For the gate of
+    /// <see cref="DrainOwner"/>: the first entry that renewed a reservation behind it, or 0.
     /// </summary>
-    internal ulong Awaited
-    {
-        get => ChangedIn.Value;
-        init => ChangedIn = new(value);
-    }
+    public LogIndex ChangedIn { get; init; }
 
     /// <summary>True if it only drains the locks for a starving request or a split.</summary>
     internal bool IsDrain => Owner == DrainOwner && Level == GateLevel.Prepare;

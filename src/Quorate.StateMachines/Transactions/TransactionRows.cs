@@ -101,6 +101,9 @@ internal sealed record StoredPart(
     PreparedPart Header, HybridTime StampedAt, ImmutableArray<byte[]> Locks, ReadOnlyMemory<byte> Part,
     ReadOnlyMemory<byte> Results)
 {
+    /// <summary>For a reservation that was renewed: the entry that first prepared it.</summary>
+    public LogIndex? HeldSince { get; init; }
+
     public static StoredPart? Find(IStoreReader store, AttemptId attempt)
     {
         if (!store.TryGet(TransactionRows.Part(attempt), out ReadOnlySpan<byte> row)) { return null; }
@@ -108,7 +111,10 @@ internal sealed record StoredPart(
         return new(
             PreparedPart.Read(attempt, ref reader), new(reader.U64()),
             TransactionCodec.List(ref reader, TransactionCodec.Copy), TransactionCodec.Copy(ref reader),
-            TransactionCodec.Copy(ref reader));
+            TransactionCodec.Copy(ref reader))
+        {
+            HeldSince = reader.Remaining > 0 ? new LogIndex(reader.VarUInt()) : null,
+        };
     }
 
     public void Write(IStoreWriter store)
@@ -122,6 +128,7 @@ internal sealed record StoredPart(
         TransactionCodec.List(row, Locks, static (name, to) => to.Bytes(name));
         row.Bytes(Part.Span);
         row.Bytes(Results.Span);
+        if (HeldSince is { } since) { row.VarUInt(since.Value); }
         store.Put(TransactionRows.Part(Header.Attempt), row.Written);
     }
 }

@@ -63,6 +63,27 @@ public sealed class SlowCommandTests
         Assert.Equal(("+OK", ":1"), (await slow, await write));
     });
 
+    // The first command holds its locks from second 12 to 24. The waiter closes the gate at about second 17.
+    [Theory]
+    [InlineData(16.2, 1.0, "INCR {a}3")]
+    [InlineData(16.2, 1.3, "INCR {a}3")]
+    [InlineData(20.0, -3.0, "MULTI|INCR a|INCR {a}3|EXEC")]
+    public Task Two_slow_commands_do_not_hold_up_other_keys(double seconds, double delay, string waiter) =>
+        OnOneThread(async () =>
+        {
+            Task<string> first = SlowClient(Slow).Do("RENAME a b");
+            Task<string> second = SlowClient(TimeSpan.FromSeconds(seconds)).Do("RENAME {a}3 {b}3");
+            await new RespClient(_keyspace).Do("MSET a 1 {a}3 1");
+            await PassUntilAsync(_time.DelayAsync(TimeSpan.FromSeconds(seconds + delay)));
+            Task<string> write = new RespClient(_keyspace).DoTogether(waiter.Split('|'));
+            await PassUntilAsync(first);
+            await PassUntilAsync(_time.DelayAsync(TimeSpan.FromSeconds(1)));
+            await PassUntilAsync(new RespClient(_keyspace).Do("MSET {a}1 1 {b}1 1 {b}2 1"));
+            Assert.False(second.IsCompleted || write.IsCompleted);
+            await PassUntilAsync(Task.WhenAll(second, write));
+            Assert.DoesNotContain('-', await first + await second + await write);
+        });
+
     [Theory]
     [InlineData("INCR a", 0)]
     [InlineData("MSET a 1 b 1", 9)]

@@ -180,7 +180,8 @@ internal sealed class EffectPart(int lastSlot)
     /// <summary>Adds the locks that the part needs.</summary>
     public void AddLocks(LockSet locks, int level, int maxKeyLocks)
     {
-        locks.IsReservation = (Needs & PartNeeds.Reservation) != 0
+        locks.MayBeRenewed = (Needs & PartNeeds.Reservation) != 0;
+        locks.IsReservation = locks.MayBeRenewed
             && ((Needs & PartNeeds.Exclusive) == 0 || level < FeatureLevel.FifthRelease);
         if (UsesShard || Keys.Count + Watched.Count > maxKeyLocks)
         {
