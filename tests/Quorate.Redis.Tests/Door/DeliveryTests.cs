@@ -269,25 +269,31 @@ public sealed class DeliveryTests
         _node.Limit();
         _node.Clock.Pass(TimeSpan.FromSeconds(1));
         await pop;
-        Assert.Contains(RedisSession.LeftError, await worker.DoTogether());
+        Assert.Contains(CommandBatch.LeftError, await worker.DoTogether());
         Assert.Equal(":1", await producer.Do("LLEN a"));
     }
 
-    [Fact]
-    public async Task The_loaded_scripts_of_a_closed_client_run_unless_they_pop()
+    [Theory]
+    [InlineData("return(redis.call('l'..'pop','a'))", false)]
+    [InlineData("return(tonumber(redis.call('lpop','a')))", false)]
+    [InlineData("return({redis.call('lindex','a',0),redis.call('del','a')})", false)]
+    [InlineData("return(redis.call('rpush','a','lpop'))", true)]
+    [InlineData("redis.call('rpush','a',1,2)redis.call('lpop','a')return(1)", true)]
+    [InlineData("redis.call('rpush','a',redis.call('lindex','a',0))", true)]
+    public async Task A_script_of_a_closed_client_is_undone_if_its_reply_may_hold_a_job(string script, bool isKept)
     {
-        using var gone = new CancellationTokenSource();
-        var worker = new RespClient(_door, gone: gone.Token);
-        string push = (await worker.Do("SCRIPT LOAD return(redis.call('rpush',KEYS[1],1))"))[^40..];
-        string pop = (await worker.Do("SCRIPT LOAD return(redis.call('lpop',KEYS[1]))"))[^40..];
-        foreach (string hash in (string[])[push, pop, push])
+        var producer = new RespClient(_door);
+        string hash = (await producer.Do($"SCRIPT LOAD {script}"))[^40..];
+        foreach ((string keys, bool isCluster) in new[] { ("1 a", false), ("1 a", true), ("2 a b", false) })
         {
-            await worker.Session.TakeAsync(RespClient.Words($"EVALSHA {hash} 1 a"));
+            await producer.DoTogether("DEL a", "RPUSH a 7");
+            var worker = new RespClient(_door, isCluster, gone: new(canceled: true));
+            worker.Session.WasDelayed = true;
+            string replies = await worker.DoTogether($"EVALSHA {hash} {keys}", "SET b 1");
+            Assert.Equal(isKept, !replies.Contains(CommandBatch.LeftError, StringComparison.Ordinal));
+            Assert.EndsWith("+OK", replies, StringComparison.Ordinal);
+            Assert.Equal(isKept ? ":2" : ":1", await producer.Do("LLEN a"));
         }
-
-        worker.Session.WasDelayed = true;
-        await gone.CancelAsync();
-        Assert.Equal($":1 -{RedisSession.LeftError} :2", await worker.DoTogether());
     }
 
     [Fact]
@@ -302,8 +308,10 @@ public sealed class DeliveryTests
 
         worker.Session.WasDelayed = true;
         await gone.CancelAsync();
-        const string Left = RedisSession.LeftError;
-        Assert.Equal($":1 -{Left} :2 +OK +QUEUED +QUEUED -{Left} :3", await worker.DoTogether());
+        const string Left = CommandBatch.LeftError;
+        Assert.Equal(
+            $":1 -{Left} :2 +OK +QUEUED +QUEUED -EXECABORT Transaction discarded because of: {Left} :3",
+            await worker.DoTogether());
     }
 
     [Fact]

@@ -303,11 +303,6 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
             while (!IsElsewhere)
             {
-                if (!_firstWrite.HasValue && session.HasAbandoned(Batch))
-                {
-                    return await RunWithoutPopsAsync().ConfigureAwait(false);
-                }
-
                 if (!_firstWrite.HasValue) { WriteCommand(Batch, isTransaction: false); }
                 ProposeResult result = _firstWrite ?? await ProposeAsync(shard).ConfigureAwait(false);
                 _firstWrite = null;
@@ -506,10 +501,17 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
     private ValueTask<ProposeResult> ProposeAsync(ShardId shard)
     {
+        MarkIfClientLeft(_buffers.Command);
         session.Output.Client.IsWriting = true; // Until the command is released.
         return _keyspace.Sharded is null
             ? _keyspace.ShardClient.ProposeHereAsync(shard, _buffers, this) // This saves a lookup of the shard.
             : _keyspace.ShardClient.ProposeAsync(shard, _buffers, this);
+    }
+
+    private void MarkIfClientLeft(ByteWriter command)
+    {
+        if (!session.HasLeft || _keyspace.Node.Level < FeatureLevel.FifthRelease) { return; }
+        CommandBatch.MarkClientLeft(command);
     }
 
     private void ClearBatch()

@@ -16,9 +16,6 @@ namespace Quorate.Redis.Door;
 /// <remarks>Two proposals in flight have no order: one may be sent again after a change of leader and be applied behind its successor.</remarks>
 internal sealed class RedisSession
 {
-    /// <summary>The reply to a pop of a client that <see cref="HasLeft"/>.</summary>
-    public const string LeftError = "ERR the client closed its connection while this command waited; nothing was done";
-
     private const int HalfCloseMilliseconds = 250;
     private const int JobTransitMilliseconds = 1000;
 
@@ -233,13 +230,6 @@ internal sealed class RedisSession
         (spec.HasAny(CommandTraits.Scripting) && !spec.IsReadOnly &&
             (view is null || new StructureReader(view, 0, unixTime: 0, seed: 0).MayWrite(spec, words)));
 
-    /// <summary>True if commands must not run, because one pops and the client <see cref="HasLeft"/>.</summary>
-    public bool HasAbandoned(CommandBatch batch) => HasLeft && HasAbandoned(batch.First(batch.Count));
-
-    /// <inheritdoc cref="HasAbandoned(CommandBatch)"/>
-    public bool HasAbandoned(IEnumerable<Arguments> commands) =>
-        HasLeft && commands.Any(words => PoppingCommands.Include(Keyspace, words));
-
     /// <summary>What the client may send.</summary>
     public RespLimits LimitsOf(RespLimits limits) => User is null ? RespLimits.Unauthenticated : limits;
 
@@ -427,7 +417,8 @@ internal sealed class RedisSession
     private void NoteJobs(CommandSpec spec)
     {
         MemoryClient client = Output.Client;
-        if (PoppingCommands.MayInclude(spec) || (client.TakesJobs && Transaction.IsOpen))
+        bool isScript = spec.HasAny(CommandTraits.Scripting) && spec.Name is "eval" or "evalsha" or "fcall";
+        if (spec.IsPoll || isScript || (client.TakesJobs && Transaction.IsOpen))
         {
             (client.TakesJobs, _jobAskedAt) = (Keyspace.LimitsReplies, ReceivedAt);
         }
@@ -443,8 +434,7 @@ internal sealed class RedisSession
         string? error = Protocol == 2 && IsSubscribed && !spec.HasAny(CommandTraits.AllowedWhileSubscribed)
             ? $"ERR Can't execute '{spec.Name}': " +
                 "only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
-            : HasLeft && (spec.Name == "exec" ? Transaction.TryAbandon() : PoppingCommands.Include(Keyspace, words))
-                ? LeftError
+            : spec.IsPoll && !Transaction.IsOpen && HasLeft ? CommandBatch.LeftError
             : Access.Objection(spec, words);
         if (error is null) { return false; }
         _reply.Error(error);

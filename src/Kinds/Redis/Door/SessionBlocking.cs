@@ -50,7 +50,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             if (spec.IsPoll && session.HasLeft)
             {
                 _bytes.Clear();
-                reply.Error(RedisSession.LeftError);
+                reply.Error(CommandBatch.LeftError);
                 break;
             }
 

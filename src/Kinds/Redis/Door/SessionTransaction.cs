@@ -128,14 +128,6 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         Unwatch();
     }
 
-    /// <summary>Discards the open transaction if it would pop for a client that has closed.</summary>
-    public bool TryAbandon()
-    {
-        if (_open is null || !session.HasAbandoned(_open.Batch)) { return false; }
-        Forget();
-        return true;
-    }
-
     /// <summary>Makes EXEC fail, if a transaction is open, because one of its commands was refused.</summary>
     public void Spoil() => _open?.IsSpoiled = true;
 

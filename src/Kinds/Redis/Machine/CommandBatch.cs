@@ -31,6 +31,9 @@ public sealed class CommandBatch
     /// <summary>The bits of the reply's first byte that are the database.</summary>
     public const int DatabaseBits = 0x0F;
 
+    /// <summary>The reply to a command that would take a job for a client that has closed.</summary>
+    public const string LeftError = "ERR the client closed its connection while this command waited";
+
     /// <summary>A bit of the count that ends a <see cref="Part"/> reply: the next command has met a lock.</summary>
     internal const uint Locked = 1U << 31;
 
@@ -42,6 +45,9 @@ public sealed class CommandBatch
 
     /// <summary>A further bit there: see <see cref="TryForbidGrowth"/>.</summary>
     internal const int WithoutGrowth = 0x40;
+
+    /// <summary>A further bit there: see <see cref="MarkClientLeft"/>.</summary>
+    internal const int ClientLeft = 0x20;
 
     internal const int Resp3 = 1;
     internal const int Transaction = 2;
@@ -275,6 +281,12 @@ public sealed class CommandBatch
         MemoryMarshal.AsMemory(command.WrittenMemory).Span[2] |= WithoutGrowth;
         return true;
     }
+
+    /// <summary>
+    /// Marks an encoded batch so that the machine refuses its pops, and undoes a script that may have taken a job. It
+    /// needs <see cref="FeatureLevel.FifthRelease"/>.
+    /// </summary>
+    public static void MarkClientLeft(ByteWriter command) => command.Patch(2, 1)[0] |= ClientLeft;
 
     /// <summary>True for a command that may write an existing value again, however large it is.</summary>
     internal static bool Rewrites(CommandSpec spec) => spec.Name is "getex" or "hgetex" || ExpiresFields(spec)

@@ -86,6 +86,12 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
     /// <summary>True if the quota has admitted the commands only as long as they add no data.</summary>
     public bool IsOverQuota { get; set; }
 
+    /// <summary>True if nothing may take a job, because the client has closed.</summary>
+    public bool HasClientLeft { get; set; }
+
+    /// <summary>True once a pop has run, or a script that has written and may have returned stored data.</summary>
+    public bool MayHaveTakenJob { get; private set; }
+
     /// <summary>True since a command that writes was done, and its reply had no room: no error may say so, since it would be taken for a refusal.</summary>
     public bool HasCut { get; private set; }
 
@@ -146,6 +152,13 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         if (!(ReplySize > ReplyRoom)) { return; }
         NeededReplyRoom = ReplySize;
         throw new KeyLockedException();
+    }
+
+    /// <summary>Notes a pop or such a script. If the client has left, it ends the scope without any effect.</summary>
+    public void TakeJob()
+    {
+        if (HasClientLeft) { throw new LimitReachedException(CommandBatch.LeftError); }
+        MayHaveTakenJob = true;
     }
 
     /// <summary>Runs a command whose line is known.</summary>
@@ -232,6 +245,13 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
 
     private void RunAdmitted(Arguments words, CommandSpec spec, ReplyWriter reply)
     {
+        if (spec.IsPoll && HasClientLeft && Scope is null)
+        {
+            reply.Error(CommandBatch.LeftError);
+            return;
+        }
+
+        if (spec.IsPoll && Context != CommandContext.Script) { TakeJob(); }
         if (IsOverQuota && AddsData(spec))
         {
             if (Scope is not null) { throw new LimitReachedException(Errors.OverQuota); }

@@ -179,7 +179,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         byte format = reader.U8();
         byte flags = reader.U8();
         byte database = reader.U8();
-        data.Database = database & ~(CommandBatch.MayCross | CommandBatch.WithoutGrowth | ReplyLimit.Flag);
+        data.Database = database & CommandBatch.DatabaseBits;
         long? replyRoom = ReplyLimit.Read(database, ref reader);
         bool mayCross = (database & CommandBatch.MayCross) != 0;
 
@@ -188,7 +188,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         ulong origin = (flags & CommandBatch.HasOrigin) != 0 ? reader.VarUInt() : 0;
         int last = (flags & CommandBatch.HasLast) != 0 ? reader.Count(SlotRange.Count) : data.Head.Slots.Last;
         AccessUser? user = UserOf(data, payload, flags, ref reader);
-        if (reader.Failed || format != CommandBatch.Format || data.Database >= StateHead.Databases)
+        if (reader.Failed || format != CommandBatch.Format)
         {
             reply.U8(0);
             new ReplyWriter(reply).Error("ERR this member cannot read the command");
@@ -206,6 +206,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         var replies = new ReplyWriter(reply) { Protocol = (flags & CommandBatch.Resp3) != 0 ? 3 : 2 };
         CommandRunner runner = NewRunner(data, flags, mayCross, user, command);
         runner.ReplyRoom = runner.IsAtomic ? replyRoom : null;
+        runner.HasClientLeft = (database & CommandBatch.ClientLeft) != 0;
         runner.IsOverQuota = (database & CommandBatch.WithoutGrowth) != 0;
         if (origin != 0) { listener?.Begins(origin); }
         BatchRun? run = BeginRun(runner, payload, reader, replies);

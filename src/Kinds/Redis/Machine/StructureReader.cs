@@ -143,15 +143,6 @@ public sealed class StructureReader
     /// <summary>False if a script or a function says of itself that it only reads.</summary>
     public bool MayWrite(CommandSpec spec, Arguments words) => ScriptHeader.MayWrite(_data, spec.Name, words);
 
-    /// <summary>Returns the script of an EVALSHA, or the library of an FCALL; null if the shard has none.</summary>
-    public byte[]? SourceOf(CommandSpec spec, Arguments words)
-    {
-        string name = System.Text.Encoding.Latin1.GetString(words[1]);
-        return spec.Name != "fcall" ? ScriptBook.Find(_data, name.ToLowerInvariant())
-            : FunctionBook.LibraryOf(_data, name) is { } library ? FunctionBook.Find(_data, library)
-            : null;
-    }
-
     /// <summary>Runs commands that only read, one after the other, until there is much to be sent.</summary>
     /// <param name="batch">The commands. If some are left, those that are done are taken out.</param>
     /// <param name="specs">Their lines in the table.</param>

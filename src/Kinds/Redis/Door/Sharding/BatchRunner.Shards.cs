@@ -246,6 +246,7 @@ internal sealed partial class BatchRunner
         using LockWait wait = _keyspace.NewLockWait();
         do
         {
+            MarkIfClientLeft(command);
             ProposeResult result = await _keyspace.ShardClient
                 .ProposeOrWaitAsync(part.Shard, command.WrittenMemory).ConfigureAwait(false);
             if (TryForbidGrowth(result.Outcome, command))

@@ -10,42 +10,12 @@ internal sealed partial class BatchRunner
 {
     private bool _isStep;
 
-    private ValueTask<bool> RunInOrderAsync(Keyspace keyspace)
+    private async ValueTask<bool> RunInOrderAsync(Keyspace keyspace)
     {
         // During an upgrade, the shards of a draft report their keyspace events independently of each other.
         bool mayDraft = CrossSlotRunner.Drafts(session)
             && (_keyspace.Messages.IsOn || !IsWriting || !_keyspace.ReportsWrites());
-        return RunStepsAsync(new(Router.Divide(keyspace, Batch), mayDraft ? _keyspace.Budgets.DraftedCommands : 0));
-    }
-
-    // The later batches of a client that has closed still run, so the writes beside its pops must run too.
-    private ValueTask<bool> RunWithoutPopsAsync()
-    {
-        var units = new List<PipelineUnit>();
-        for (ReadOnlySpan<CommandSpec> rest = Specs[^Batch.Count..]; !rest.IsEmpty; rest = rest[units[^1].Count..])
-        {
-            (int count, bool pops) = (1, PoppingCommands.MayInclude(rest[0]));
-            while (rest[0].Name == "multi" && rest[count - 1].Name != "exec")
-            {
-                pops |= PoppingCommands.MayInclude(rest[count++]);
-            }
-
-            // The route only gives each pop a step of its own, which then comes back here.
-            units.Add(new(rest[0], pops ? Route.CrossSlot : Route.OneShard, Shard: default, count, Bytes: 0));
-        }
-
-        if (units.Count == 1)
-        {
-            RefuseAll(RedisSession.LeftError, Batch.Count);
-            return new(true);
-        }
-
-        WriteReplies();
-        return RunStepsAsync(new(units, maxDrafted: 0));
-    }
-
-    private async ValueTask<bool> RunStepsAsync(PipelinePlan plan)
-    {
+        PipelinePlan plan = new(Router.Divide(keyspace, Batch), mayDraft ? _keyspace.Budgets.DraftedCommands : 0);
         (CommandBatch whole, List<CommandSpec> specs, bool writes, bool wasStep) = (Batch, _specs, IsWriting, _isStep);
         List<Arguments> commands = whole.First(whole.Count);
         (Batch, _specs, _isStep) = (new(), [], true);

@@ -225,7 +225,7 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
         if (draft.NeedsReservation && _reservation?.Covers(draft) != true) { return Changed; }
         if (Array.Exists(jobs, static job => job.IsAbandoned?.Invoke() == true))
         {
-            return new(TransactionStatus.Invalid, RedisSession.LeftError); // Jobs that share the draft now run singly.
+            return new(TransactionStatus.Invalid, CommandBatch.LeftError); // Jobs that share the draft now run singly.
         }
 
         List<DraftPart> parts = draft.Parts();

@@ -101,7 +101,7 @@ internal sealed class CrossSlotRunner(RedisSession session)
             await memory.TakeAsync(allowance).ConfigureAwait(false);
             var job = new CrossSlotJob(draft, allowance)
             {
-                IsAbandoned = () => session.HasAbandoned(commands),
+                IsAbandoned = () => draft.MayHaveTakenJob && session.HasLeft,
                 Sent = MayForward && draft.ScriptCalls is null ? commands : null,
             };
             CommitResult result = await _keyspace.CrossSlotQueue.RunAsync(job).ConfigureAwait(false);

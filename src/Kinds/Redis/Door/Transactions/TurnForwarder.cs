@@ -177,7 +177,7 @@ internal sealed class TurnForwarder(RedisKeyspace keyspace)
         {
             foreach (CrossSlotJob job in Jobs)
             {
-                if (job.IsAbandoned?.Invoke() == true || !DraftJobCodec.TryReadResults(job.Draft, ref reader))
+                if (!DraftJobCodec.TryReadResults(job.Draft, ref reader) || job.IsAbandoned?.Invoke() == true)
                 {
                     return false;
                 }

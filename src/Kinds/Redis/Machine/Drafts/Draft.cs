@@ -444,6 +444,7 @@ public sealed class Draft : IChangeListener
         foreach (Arguments words in commands) { runner.Run(words, job.Reply); }
         scope.Commit();
         Take(runner.ReplySize);
+        job.MayHaveTakenJob |= runner.MayHaveTakenJob;
         job.HasScriptRead |= runner.HasRead;
         job.Denials.AddRange(runner.Denials);
         if (only is { IsReadOnly: true })

@@ -45,6 +45,9 @@ public sealed class DraftJob(IReadOnlyList<Arguments> commands, ReplyWriter repl
     /// <summary>True if a script has read keys.</summary>
     public bool HasScriptRead { get; internal set; }
 
+    /// <inheritdoc cref="CommandRunner.MayHaveTakenJob"/>
+    public bool MayHaveTakenJob { get; internal set; }
+
     /// <summary>The keys that reads have found and missed.</summary>
     public (int Found, int Missed) Looks { get; internal set; }
 
@@ -68,7 +71,7 @@ public sealed class DraftJob(IReadOnlyList<Arguments> commands, ReplyWriter repl
         }
 
         reply.Allow(long.MaxValue);
-        (Slot, HasScriptRead, Looks) = (CommandSlot.None, false, default);
+        (Slot, HasScriptRead, MayHaveTakenJob, Looks) = (CommandSlot.None, false, false, default);
         Denials.Clear();
         ScriptReads?.Clear();
         ScriptCalls?.Clear();

@@ -8,8 +8,8 @@ namespace Quorate.Redis.Machine;
 /// <code>
 /// job      database u8 | protocol u8 | is a transaction bool | user text | its rights text, empty for all
 ///          | n x (is expanded bool | words)
-/// results  replies bytes | database u8 | slot varint | has a script read bool | found varint
-///          | missed varint | n x (reason u8 | object text | place varint | context u8)
+/// results  replies bytes | database u8 | slot varint | has a script read bool | may have taken a job bool
+///          | found varint | missed varint | n x (reason u8 | object text | place varint | context u8)
 /// </code>
 /// </remarks>
 public static class DraftJobCodec
@@ -75,6 +75,7 @@ public static class DraftJobCodec
         to.U8((byte)job.DatabaseAfter);
         to.VarInt(job.Slot);
         to.Bool(job.HasScriptRead);
+        to.Bool(job.MayHaveTakenJob);
         to.VarInt(job.Looks.Found);
         to.VarInt(job.Looks.Missed);
         to.VarUInt((ulong)job.Denials.Count);
@@ -95,6 +96,7 @@ public static class DraftJobCodec
         if (!job.TryHold(replies.Length)) { return false; }
         job.Reply.Bytes.Raw(replies);
         (job.DatabaseAfter, job.Slot, job.HasScriptRead) = (reader.U8(), (int)reader.VarInt(), reader.Bool());
+        job.MayHaveTakenJob = reader.Bool();
         job.Looks = ((int)reader.VarInt(), (int)reader.VarInt());
         for (int left = reader.Count(reader.Remaining); left > 0; left--)
         {

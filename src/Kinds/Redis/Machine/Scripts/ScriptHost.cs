@@ -34,6 +34,7 @@ internal sealed class ScriptHost
     private Pacer? _pacer;
     private (long Rows, long WrittenBytes) _before;
     private bool _isReadOnly;
+    private bool _hasStoredData; // Whether a command has given the script more than a count or a status.
     private long _keptBytes;
     private Action<LibraryFunction, LuaValue>? _register; // While a library runs.
     private LuaValue _function; // Of it the one that is called.
@@ -112,7 +113,7 @@ internal sealed class ScriptHost
         (_pacer, _before) = (call.Data.Pacer, call.Data.Counts);
         call.Runner.Context = CommandContext.Script;
         call.Runner.IsAwaited = true; // The script waits, on every member alike.
-        _reply.Protocol = 2;
+        (_reply.Protocol, _hasStoredData) = (2, false);
         bool ownsUndo = call.Runner.Scope is null; // Only in entries below FeatureLevel.AtomicRedis.
         if (ownsUndo) { call.Data.BeginUndo(isScope: true); }
         call.Data.Undo!.BeginScript();
@@ -132,6 +133,8 @@ internal sealed class ScriptHost
             }
 
             if (!isKept && !ownsUndo) { throw new LimitReachedException($"ERR {result.Value}"); }
+            bool hasWritten = call.Runner.Scope is { HasWritten: true };
+            if (hasWritten && _hasStoredData && !result.Value.IsNil) { call.Runner.TakeJob(); }
             memory.Script = _runtime.UsedBytes;
             long room = memory.IsBounded ? memory.ReplyRoom : int.MaxValue;
             call.Reply.Restrict(call.Reply.Bytes.Length + room + ReplyWriter.MostHeadBytes);
@@ -381,6 +384,8 @@ internal sealed class ScriptHost
         int at = 0;
         LuaValue value = ScriptValues.Read(call.Runtime, _replyBytes.Written, ref at);
         bool isError = _replyBytes.Written[0] == (byte)'-';
+        _hasStoredData |= !call.IsStatement && !isError && value.IsTrue
+            && _replyBytes.Written[0] is not ((byte)':' or (byte)'+') && spec.Name is not ("time" or "xadd");
         _replyBytes.Clear(mostKept: 64 * 1024);
         if (memory.IsBounded) { CheckLimits(_runner.Data, memory); }
         return isError ? Refuse(call, Counted(value), isProtected) : call.Return(value);
