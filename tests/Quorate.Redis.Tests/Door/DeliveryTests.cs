@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using System.Text.Json;
 using System.Text.RegularExpressions;
 using Quorate.Core;
 using Quorate.Doors.Common;
@@ -96,6 +97,21 @@ public sealed class DeliveryTests
         await _node.SendAsync(group.Shard, new TransactionCommand.Settle([new(attempt, vote.PreparedIn)]), stop);
         Assert.True(await completion);
         Assert.Contains("first", await subscriber.Do("PING"));
+    }
+
+    [Theory]
+    [InlineData("E$", """["SET","{a}2","x"]""")]
+    [InlineData("E", """["EVAL","redis.call('publish','c','{a}2')",1,"a"]""")]
+    public async Task A_request_of_the_transaction_API_with_one_slot_publishes_in_order(string events, string second)
+    {
+        var subscriber = new RespClient(_door);
+        await subscriber.DoTogether($"CONFIG SET notify-keyspace-events {events}", "PSUBSCRIBE *");
+        var operations = JsonElement.Parse($$"""[["PUBLISH","c","{c}1"],{{second}},["PUBLISH","c","{c}3"]]""");
+        using IReadView view = _door.ShardClient.OpenNow(_door.Sharded!.Shard)!;
+        var plans = new RedisPartPlanner().Plan(view, new(_door.Sharded, [], [.. operations.EnumerateArray()]));
+        await _door.Driver.RunAsync(new(() => new(new TransactionPlan([.. plans.Select(static one => one.Part)]))));
+        Assert.True(await _door.Messages.RelayAsync(new(3)));
+        Assert.Equal("123", string.Concat((await subscriber.Do("PING")).Split('}')[1..].Select(one => one[0])));
     }
 
     [Fact]

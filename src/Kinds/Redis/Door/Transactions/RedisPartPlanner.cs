@@ -53,7 +53,9 @@ internal sealed class RedisPartPlanner : IShardPlanner
         AccessUser? user = UserOf(view, request, out bool isAnonymous);
         Keyspace keyspace = request.Keyspace;
         bool isStrict = request.Level >= FeatureLevel.StableTransactionIds;
-        (bool hasShardScripts, ShardId? publisher) = (false, null);
+        (bool countsElsewhere, ShardId? publisher) = (false, null);
+        PartStep.Command[] operations = [.. request.Operations.Select(one => new PartStep.Command(0, WordsOf(one)))];
+        int? publishSlot = null;
 
         // The first key decides where a client id is stored, so the parts keep the order of their first keys.
         var parts = new OrderedDictionary<ShardId, (RedisPart Part, int Slot, List<int> If, List<int> Then)>();
@@ -62,10 +64,10 @@ internal sealed class RedisPartPlanner : IShardPlanner
             Add(ConditionOf(one, isStrict), one.GetProperty("read"), i);
         }
 
-        foreach ((int i, JsonElement one) in request.Operations.Index()) { Add(new(0, WordsOf(one)), one, i); }
-        needsCopies = hasShardScripts;
+        foreach ((int i, JsonElement one) in request.Operations.Index()) { Add(operations[i], one, i); }
+        needsCopies = countsElsewhere;
 
-        // As the coordinator, the first shard publishes before any other shard shows the transaction's writes.
+        // As the coordinator, the shard of PUBLISH runs it before any other shard shows the transaction's writes.
         return
         [
             .. parts.OrderBy(one => one.Key != publisher).Select(static one => new ShardPlan(
@@ -83,7 +85,10 @@ internal sealed class RedisPartPlanner : IShardPlanner
                 throw new PartRefusedException($"{denial.Sentence}.", TransactionStatus.Denied);
             }
 
-            int slot = keyspace.IsSpread ? SlotOf(spec, step.Words) : 0;
+            bool publishes = spec.Name == "publish" && request.Level >= FeatureLevel.FifthRelease;
+            int slot = !keyspace.IsSpread ? 0
+                : publishes ? publishSlot ??= PublishSlotOf(view, operations)
+                : SlotOf(spec, step.Words);
             KeyspaceGroup group = keyspace.IsSpread ? keyspace.GroupOf(slot) : new(keyspace.Shard, default);
             if (!parts.TryGetValue(group.Shard, out (RedisPart Part, int Slot, List<int> If, List<int> Then) planned))
             {
@@ -91,8 +96,8 @@ internal sealed class RedisPartPlanner : IShardPlanner
                 if (user is not null) { planned.Part.SetUser(user, group.Shard == keyspace.Shard, isAnonymous); }
             }
 
-            hasShardScripts |= ScriptRoutes.Concerns(spec) && group.Shard != keyspace.Shard;
-            if (spec.Name == "publish" && request.Level >= FeatureLevel.FifthRelease) { publisher = group.Shard; }
+            countsElsewhere |= (publishes || ScriptRoutes.Concerns(spec)) && group.Shard != keyspace.Shard;
+            if (publishes) { publisher = group.Shard; }
             planned.Part.Steps.Add(step);
             (step.IsCondition ? planned.If : planned.Then).Add(position);
         }
@@ -116,6 +121,21 @@ internal sealed class RedisPartPlanner : IShardPlanner
             yield return JsonReply.Write(rest.Span[..end]);
             rest = rest[end..];
         }
+    }
+
+    // Messages keep their order within a part, so PUBLISH joins the other sources of messages if all keys share a slot.
+    private static int PublishSlotOf(IReadView view, PartStep.Command[] operations)
+    {
+        (int slot, bool hasSources) = (CommandSlot.None, Settings.ReadEvents(view).Has(~EventKind.None));
+        foreach (PartStep.Command step in operations)
+        {
+            CommandSpec spec = SpecOf(step);
+            bool isSource = ScriptRoutes.Concerns(spec) || spec.HasAny(CommandTraits.ToShardChannel);
+            slot = CommandSlot.Join(slot, isSource ? SlotOf(spec, step.Words) : CommandSlot.Of(spec, step.Words));
+            hasSources |= isSource;
+        }
+
+        return hasSources ? Math.Max(0, slot) : 0;
     }
 
     // Returns null for a member of the cluster, which may do everything.
