@@ -87,7 +87,8 @@ internal static class QueueScenario
         int fastest = LeaseWorkload.FastestOf(faults);
         QueueWorkload[] queues =
         [
-            WorkQueue(), FanOut(random), DeadLetters(random),
+            WorkQueue(), FanOut(random) with { HasPolicies = seed % 3 == 1 },
+            DeadLetters(random) with { HasPolicies = seed % 3 == 1 },
             new("queue-transactions", [new("orders", SimReading.Transactions) { Next = new("invoices") }]),
             new("queue-receipts", [new("receipts", SimReading.Receipts)]),
         ];

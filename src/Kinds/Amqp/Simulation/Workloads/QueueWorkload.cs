@@ -24,6 +24,9 @@ internal sealed record QueueWorkload(string Exchange, ImmutableArray<SimQueue> B
     /// <summary>True if some messages have a delay, and some a TTL of their own.</summary>
     public bool HasTimers { get; init; }
 
+    /// <summary>True if <see cref="SimPolicies"/> change meanwhile.</summary>
+    public bool HasPolicies { get; init; }
+
     public MessageLedger Ledger => _ledger ??= new(Door, Bound, FastestPercent);
 
     private IEnumerable<SimQueue> Queues => Bound.SelectMany(static queue => queue.Chain());
@@ -31,6 +34,8 @@ internal sealed record QueueWorkload(string Exchange, ImmutableArray<SimQueue> B
     public override void Finish(SimCluster cluster)
     {
         if (!_isDeclared) { return; }
+        bool hasItsPolicy = !HasPolicies || Door.Read(view => SimPolicies.AreApplied(this, view), otherwise: false);
+        Ledger.Demand(hasItsPolicy, $"a queue of {Name} has the wrong policy");
         foreach (SimQueue queue in Queues) { Ledger.Leave(queue, Drain(queue)); }
         Door.Settle();
     }
@@ -60,6 +65,7 @@ internal sealed record QueueWorkload(string Exchange, ImmutableArray<SimQueue> B
         void StartClients()
         {
             hasStarted = _isDeclared = true;
+            if (HasPolicies) { SimPolicies.Change(this, random.Split(2), end); }
 
             // The agreed time follows only a jump of most clocks, which the fault of single jumps rarely makes.
             if (HasTimers) { Cluster.After(random.Between(0, 3_000_000), () => ClockJumps.SetAllAhead(Cluster)); }
