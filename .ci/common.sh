@@ -32,6 +32,7 @@ declare -A soak=(
   [redis-programs]='Programs.ProgramTests Programs.ShardedProgramTests Programs.SentinelClientTests'
   [redis-workers]='RedisWorkerTests'
   [client-libraries]='ClientLibrarySoakTests'
+  [stand-in]='StandInTests'
   [dynamodb-clients]='DynamoDbClientTests'
   [sqs-clients]='SqsClientTests'
   [sns]='SnsClientTests'

@@ -93,11 +93,16 @@ public sealed class ClusterProcesses : IDisposable
         });
 
     /// <summary>The leader of a keyspace of any kind; of its first shard, if it has several.</summary>
-    public Task<ServerProcess> LeaderOfAsync(string keyspace) => FindAsync(Servers, keyspace, async client =>
+    public Task<ServerProcess> LeaderOfAsync(string keyspace, string? rootPassword = null)
     {
-        KeyspaceListResponse list = await client.CallAsync(Rpcs.KeyspaceList, new KeyspaceListRequest(), CallTimeout);
-        return list.Keyspaces.Any(one => one.Name == keyspace && one.Leader == list.Header.MemberId);
-    });
+        return FindAsync(Servers, keyspace, LeadsAsync, rootPassword is null ? null : new("root", rootPassword));
+
+        async Task<bool> LeadsAsync(RpcClient client)
+        {
+            KeyspaceListResponse list = await client.CallAsync(Rpcs.KeyspaceList, new(), CallTimeout);
+            return list.Keyspaces.Any(one => one.Name == keyspace && one.Leader == list.Header.MemberId);
+        }
+    }
 
     /// <summary>
     /// Waits until every running member has reached the feature level and sees all replicas in place, and every shard
@@ -134,7 +139,8 @@ public sealed class ClusterProcesses : IDisposable
     }
 
     private static async Task<ServerProcess> FindAsync(
-        IReadOnlyCollection<ServerProcess> servers, string keyspace, Func<RpcClient, Task<bool>> isLeader)
+        IReadOnlyCollection<ServerProcess> servers, string keyspace, Func<RpcClient, Task<bool>> isLeader,
+        UserLogin? user = null)
     {
         ServerProcess? leader = null;
         await Eventually.TrueAsync(async () => (leader = await AskAllAsync()) is not null, $"a leader of {keyspace}");
@@ -144,7 +150,7 @@ public sealed class ClusterProcesses : IDisposable
         {
             foreach (ServerProcess server in servers.Where(static server => server.IsRunning))
             {
-                using var client = new RpcClient([server.Endpoint]);
+                using var client = new RpcClient([server.Endpoint], user: user);
                 try
                 {
                     if (await isLeader(client)) { return server; }

@@ -9,12 +9,13 @@ public abstract class SignedCluster : IDisposable
     public const string KeyId = "conformance";
     public const string Secret = "not-a-real-secret-access-key";
 
-    private readonly string _kind;
+    private readonly string[] _scope;
     private readonly string _directory;
 
-    protected SignedCluster(string kind, string? keyCommand = null)
+    protected SignedCluster(string kind, string? keyCommand = null, bool isLocked = false)
     {
-        (_kind, _directory) = (kind, Directory.CreateTempSubdirectory($"quorate-{kind}-").FullName);
+        _scope = isLocked ? [] : ["--keyspace", kind];
+        _directory = Directory.CreateTempSubdirectory($"quorate-{kind}-").FullName;
         Cluster = new(
             Ports.Count, "start", _directory, i => [$"--{kind}-listen", $"127.0.0.1:{Ports[i]}", "--bcrypt-cost", "4"]);
         Cluster.Servers[0].Loops = Cluster.Servers[1].Loops = 3; // The third keeps the default.
@@ -23,8 +24,8 @@ public abstract class SignedCluster : IDisposable
             Cluster.StartAll();
             Administer("user add root:password");
             Administer("user grant-role root root");
-            Administer($"{keyCommand ?? kind} key create root --id {KeyId} --timeout 60", Secret);
-            Administer("auth enable");
+            Administer(isLocked ? "auth lock" : "auth enable");
+            Administer($"{keyCommand ?? kind} key create root --id {KeyId} --user root:password --timeout 60", Secret);
         }
         catch
         {
@@ -38,14 +39,15 @@ public abstract class SignedCluster : IDisposable
     public ClusterProcesses Cluster { get; }
 
     /// <summary>Starts HAProxy, which sends all clients to one member for as long as that answers.</summary>
-    internal async Task<RunningTool> StartProxyAsync(int port, ServerProcess first)
+    internal async Task<RunningTool> StartProxyAsync(int port, ServerProcess first, string? socket = null)
     {
         string settings = Path.Combine(_directory, "haproxy.cfg");
         int preferred = Cluster.Servers.IndexOf(first);
         File.WriteAllLines(
             settings,
             [
-                "global", "maxconn 200", "listen members", $"bind 127.0.0.1:{port}", "timeout connect 10s",
+                "global", "maxconn 200", "listen members", socket is null ? "" : $"bind unix@{socket}",
+                $"bind 127.0.0.1:{port}", "timeout connect 10s",
                 "timeout client 5m", "timeout server 5m", "retries 10", "option redispatch 1",
                 .. Ports.Select((member, i) =>
                     $"server n{i} 127.0.0.1:{member} check inter 500 fall 1 {(i == preferred ? "" : "backup")}"),
@@ -71,6 +73,6 @@ public abstract class SignedCluster : IDisposable
     }
 
     private void Administer(string command, string? input = null) => Tool.Run(
-        ServerProcess.Binary, [.. command.Split(' '), "--keyspace", _kind, "--endpoints", Cluster.Endpoints], input)
+        ServerProcess.Binary, [.. command.Split(' '), .. _scope, "--endpoints", Cluster.Endpoints], input)
         .Succeeded();
 }
