@@ -498,7 +498,7 @@ tests:
           - exp_labels: {severity: warning, job: quorate, keyspace: amqp}
             exp_annotations:
               summary: 3 routes of the keyspace amqp carry no messages
-              description: A user has lost a right that its bindings or dead letters need. Restore the grant, or declare them again as an entitled user, or delete them.
+              description: Publishes that need them fail, and at an SNS topic for all subscribers. Run quorate queue list as an administrator to see each route, the right that its author has lost, and the remedy.
       - {eval_time: 21m, alertname: QuorateQueueDeadLettersBlocked}
       - eval_time: 23m
         alertname: QuorateQueueDeadLettersBlocked

@@ -289,7 +289,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $value }} routes of the keyspace {{ $labels.keyspace }} carry no messages'
-          description: A user has lost a right that its bindings or dead letters need. Restore the grant, or declare them again as an entitled user, or delete them.
+          description: Publishes that need them fail, and at an SNS topic for all subscribers. Run quorate queue list as an administrator to see each route, the right that its author has lost, and the remedy.
       - alert: QuorateQueueConsumerStuck
         expr: max by (job, keyspace, vhost, queue) (quorate_queue_unacknowledged_age_seconds > 900)
         for: 5m

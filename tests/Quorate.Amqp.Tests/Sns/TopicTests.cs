@@ -115,6 +115,7 @@ public sealed class TopicTests : IDisposable
     [Theory]
     [InlineData("Subscribe&Protocol=email&Endpoint=a@example.com")]
     [InlineData($"Subscribe&Protocol=sqs&Endpoint={Sqs}q.fifo")]
+    [InlineData("Subscribe&Protocol=sqs&Endpoint=arn:aws:sqs:us-east-1:other-keyspace:q")]
     [InlineData("CreateTopic&Name=a.fifo")]
     [InlineData("SetTopicAttributes&AttributeName=KmsMasterKeyId&AttributeValue=k")]
     [InlineData("SetTopicAttributes&AttributeName=Policy&AttributeValue={'Statement':[{'Effect':'Deny'}]}")]
@@ -190,14 +191,42 @@ public sealed class TopicTests : IDisposable
     public void The_dead_letter_route_of_a_subscription_from_before_the_lock_pauses_too()
     {
         Queues.Declare("dead");
-        Subscribe("own", $"RedrivePolicy={{'deadLetterTargetArn':'{Sqs}dead'}}");
+        string arn = Subscribe("own", $"RedrivePolicy={{'deadLetterTargetArn':'{Sqs}dead'}}");
         var users = new TestUsers(Queues);
         KeyspaceGrant[] own = [.. "own dead".Split(' ').Select(name => TestUsers.Exact(KeyspaceRight.ReadWrite, name))];
         users.Grant("writer", TestUsers.Exact(KeyspaceRight.Write, "news"));
         users.Grant("reader", [.. own, TestUsers.Exact(KeyspaceRight.Read, "news")]);
         Assert.Equal("", users.As("writer", Publish).Text);
         users.Grant("reader", own);
-        Assert.Contains("is paused", users.As("writer", Publish).Text, StringComparison.Ordinal);
+        Assert.Contains($"{arn} is paused", users.As("writer", Publish).Text, StringComparison.Ordinal);
+        Assert.Equal(new(arn, "reader", "read on 'news'"), Assert.Single(new RouteRights().Paused(Queues.Store, "/")));
+    }
+
+    [Fact]
+    public void A_subscription_is_reported_if_only_its_dead_letter_route_blocks_the_topic()
+    {
+        Queues.Declare("dead");
+        var users = new TestUsers(Queues);
+        KeyspaceGrant[] kept =
+            [TestUsers.Exact(KeyspaceRight.ReadWrite, "missing"), TestUsers.Exact(KeyspaceRight.ReadWrite, "news")];
+        users.Grant("ann", [.. kept, TestUsers.Exact(KeyspaceRight.Write, "dead")]);
+        FieldTable attributes = SqsAttributes.Table(
+            (SnsSubscription.Endpoint, $"{Sqs}missing"), (SnsSubscription.DeadLetterQueue, "dead"));
+        users.As("ann", to => to.Subscribe("news", "missing", attributes));
+        users.Grant("ann", kept);
+        Assert.Contains("is paused", users.As("ann", Publish).Text, StringComparison.Ordinal);
+        Assert.Equal("write on 'dead'", Assert.Single(new RouteRights().Paused(Queues.Store, "/")).Lacks);
+    }
+
+    [Fact]
+    public void A_publisher_learns_the_subscription_of_a_full_queue_that_it_may_not_see()
+    {
+        Queues.Declare("secret", ("x-max-length", 1), ("x-overflow", "reject-publish"));
+        string arn = Subscribe("secret");
+        var users = new TestUsers(Queues);
+        users.Grant("writer", TestUsers.Exact(KeyspaceRight.Write, "news"));
+        users.As("writer", Publish);
+        Assert.Equal($"A queue of the subscription {arn} is full.", users.As("writer", Publish).Text);
     }
 
     private static void Publish(BatchWriter to) =>

@@ -48,6 +48,13 @@ internal static class InspectCommands
                 run.PrintTable(list["queues"], Columns);
                 Section(
                     run, list["delayedExchanges"], ("VHOST", "vhost"), ("EXCHANGE", "name"), ("DELAYED", "delayed"));
+                if (list["pausedRoutes"] is not JsonArray { Count: > 0 } paused) { return; }
+                Section(
+                    run, paused, ("VHOST", "vhost"), ("PAUSED-ROUTE", "name"), ("AUTHOR", "author"),
+                    ("LACKS", "lacks"));
+                run.Output.WriteLine(
+                    "Paused routes refuse messages. Restore the rights, declare each route again as an entitled user, "
+                    + "or delete it. For a subscription, run: aws sns unsubscribe --subscription-arn ARN");
             });
         });
     }

@@ -34,6 +34,7 @@ internal static class QueueReports
         call.Json.WriteStartObject();
         call.WriteArray("queues", rows.Take(count).Select(row => Summary(call, row.Queue, row.Counts)));
         if (from == default) { call.WriteArray("delayedExchanges", ExchangeReports.Delaying(call, find)); }
+        if (from == default && sort is null && call.Rights.IsRoot) { call.WriteArray("pausedRoutes", Paused(call)); }
         if (sort is not null) { call.Json.WriteNumber("matching", rows.Length); }
         else if (rows.Length > count)
         {
@@ -69,6 +70,16 @@ internal static class QueueReports
             .Take(MaxDetails).Select(one => Summary(call, one, call.CountsOf(one)))]);
         return call.Reply(json);
     }
+
+    private static IEnumerable<JsonObject> Paused(AdminCall call) => call.VirtualHosts()
+        .SelectMany(host => call.Routes.Paused(call.View, host), static (host, one) => new JsonObject
+        {
+            ["vhost"] = host,
+            ["name"] = one.Name,
+            ["author"] = one.Author,
+            ["lacks"] = one.Lacks,
+        })
+        .Take(MaxDetails);
 
     private static long? OldestAge(AdminCall call, QueueCounts counts) =>
         call.AgeOf(QueueQueries.ReadySince(call.View, counts));

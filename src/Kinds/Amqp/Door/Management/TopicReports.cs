@@ -44,7 +44,7 @@ internal static class TopicReports
         ["topic"] = one.Definition.Source,
         ["queue"] = one.Definition.Destination,
         ["missing"] = QueueQueries.Queue(call.View, Host, one.Definition.Destination) is not { Owner: 0 },
-        ["paused"] = call.Routes.IsPaused(call.View, one.Definition.Route()),
+        ["paused"] = one.Routes.Any(route => call.Routes.IsPaused(call.View, route)),
         ["raw"] = one["RawMessageDelivery"] == "true",
         ["scope"] = one["FilterPolicyScope"],
         ["filter"] = one["FilterPolicy"] is var text && text.Length > MaxFilterLength

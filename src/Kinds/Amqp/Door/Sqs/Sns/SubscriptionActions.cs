@@ -24,11 +24,20 @@ internal static class SubscriptionActions
         string endpoint = call.Input.Required("Endpoint");
         if (endpoint.Length > MaxEndpointLength) { throw SnsErrors.Invalid("Endpoint", "It is too long."); }
         string queue = SqsCall.NameInArn("Endpoint", endpoint);
+
+        // In the ARNs of S3's events, a name in place of the account selects a keyspace.
+        string account = endpoint.Split(':')[4];
+        if (!account.All(char.IsAsciiDigit) && account != call.Session.Keyspace.Name)
+        {
+            throw SnsErrors.Invalid(
+                "Endpoint", $"A topic delivers only within its own keyspace. Use the account {SqsCall.Account}.");
+        }
+
         FieldTable attributes = SnsAttributes.OfSubscription(call.GivenAttributes())
             .With(SnsSubscription.Endpoint, FieldValue.Of(endpoint));
         OpResult result =
             await call.DefineAsync(batch => batch.Subscribe(topic, queue, attributes)).ConfigureAwait(false);
-        call.Output.Text(Arn, $"{call.Input.Required("TopicArn")}:{TextOf(result.Numbers[0])}");
+        call.Output.Text(Arn, $"{call.Input.Required("TopicArn")}:{SnsSubscription.TextOf(result.Numbers[0])}");
     }
 
     public static async ValueTask UnsubscribeAsync(SqsCall call)
@@ -80,7 +89,8 @@ internal static class SubscriptionActions
             where IsVisible(rights, one)
             let arn = topic is null ? call.TopicArn(one.Definition.Source) : call.Input.Required("TopicArn")
             select (one.Definition.Id, Fields: Summary(arn, one)),
-            static one => TextOf(one.Id), one => one.Fields.ForEach(pair => call.Output.Text(pair.Name, pair.Value)));
+            static one => SnsSubscription.TextOf(one.Id),
+            one => one.Fields.ForEach(pair => call.Output.Text(pair.Name, pair.Value)));
     }
 
     private static bool IsVisible(QueueRights rights, SnsSubscription one) =>
@@ -88,8 +98,8 @@ internal static class SubscriptionActions
 
     private static List<(string Name, string Value)> Summary(string topicArn, SnsSubscription one) =>
     [
-        (Arn, $"{topicArn}:{TextOf(one.Definition.Id)}"), ("TopicArn", topicArn), ("Owner", SqsCall.Account),
-        ("Protocol", "sqs"), ("Endpoint", one[SnsSubscription.Endpoint]),
+        (Arn, $"{topicArn}:{SnsSubscription.TextOf(one.Definition.Id)}"), ("TopicArn", topicArn),
+        ("Owner", SqsCall.Account), ("Protocol", "sqs"), ("Endpoint", one[SnsSubscription.Endpoint]),
     ];
 
     private static (string TopicArn, string Topic, long Id) Named(SqsCall call)
@@ -101,15 +111,12 @@ internal static class SubscriptionActions
             : throw SnsErrors.Invalid(Arn, "It is not the ARN of a subscription.");
     }
 
-    // The halves of an id are at the two ends of its UUID, which have no fixed bits.
-    private static string TextOf(long id) => SqsIds.TextOf(new((ulong)id >> 32 << 32, (ulong)id & uint.MaxValue));
-
     // Returns 0 for a UUID that no subscription can have, and null for another text.
     private static long? IdOf(string text)
     {
         if (text.Length != 36 || !Guid.TryParse(text, out Guid uuid)) { return null; }
         byte[] bytes = uuid.ToByteArray(bigEndian: true);
         long id = BinaryPrimitives.ReadInt64BigEndian([.. bytes.AsSpan(0, 4), .. bytes.AsSpan(12)]);
-        return id > 0 && TextOf(id) == text ? id : 0;
+        return id > 0 && SnsSubscription.TextOf(id) == text ? id : 0;
     }
 }

@@ -138,16 +138,16 @@ internal sealed class FanOut(QueueState state, Exchange exchange, TopicMessage m
         bool IsSettled(string name, Route? route)
         {
             if (QueueOf(exchange, name) is not { } queue) { return false; }
-            refusal = !state.IsPaused(route) ? Offer(queue, subscription.IsRaw) : SqsFault.InvalidState.Because(
-                "A subscription is paused, because its author has lost a right. Subscribe again as an entitled user, "
-                + "or unsubscribe.");
+            refusal = !state.IsPaused(route) ? Offer(queue, subscription) : SqsFault.InvalidState.Because(
+                $"The subscription {subscription.ArnIn(_topic)} is paused, because its author has lost a right. "
+                + "Unsubscribe it, or restore the right, which 'quorate queue list' shows to an administrator.");
             return refusal is null;
         }
     }
 
-    private OpResult? Offer(LiveQueue queue, bool isRaw)
+    private OpResult? Offer(LiveQueue queue, SnsSubscription subscription)
     {
-        bool isFifo = queue.Settings.IsFifo;
+        (bool isFifo, bool isRaw) = (queue.Settings.IsFifo, subscription.IsRaw);
         if ((isFifo && IsKnown(MemoOf(queue))) || _copies.Contains((queue, isRaw))) { return null; }
         int body = isRaw ? message.Body.Length : _envelopeBytes ??= Envelope.Of(_topic, message, state.Now, 0).Length;
         string? problem = isFifo && !_topic.IsFifo ? "A FIFO queue needs a FIFO topic."
@@ -163,7 +163,7 @@ internal sealed class FanOut(QueueState state, Exchange exchange, TopicMessage m
 
         string Name() => state.Rights.MaySee(queue.Host.Name, queue.Definition.Name)
             ? $"The queue '{queue.Definition.Name}'"
-            : "A subscribed queue";
+            : $"A queue of the subscription {subscription.ArnIn(_topic)}";
     }
 
     private byte[] MemoOf(LiveQueue queue) =>

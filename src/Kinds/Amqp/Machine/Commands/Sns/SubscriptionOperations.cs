@@ -51,8 +51,7 @@ public static class SubscriptionOperations
                 "Attributes Reason: Subscription already exists with different attributes");
         }
 
-        bool isPaused = state.IsPaused(current.Route)
-            || (old[SnsSubscription.DeadLetterQueue].Length > 0 && state.IsPaused(old.DeadLetterRoute));
+        bool isPaused = old.Routes.Any(state.IsPaused);
         return isPaused ? Save(state, topic, queue, default) : OpResult.Done(current.Definition.Id);
     }
 

@@ -18,11 +18,36 @@ public sealed class RouteRights
     public static int CountPaused(IStoreReader view)
     {
         var rights = new RouteRights();
-        return !AuthQueries.State(view).IsEnabled ? 0 : QueueQueries.VirtualHosts(view)
-            .SelectMany(host => QueueQueries.Bindings(view, host).Select(static one => one.Route())
-                .Concat(QueueQueries.Queues(view, host).Select(static one => one.Route()))
-                .Concat(QueueQueries.Exchanges(view, host).Select(static one => one.Route())))
-            .Count(route => rights.IsPaused(view, route));
+        return QueueQueries.VirtualHosts(view).Sum(host => rights.Paused(view, host).Count());
+    }
+
+    /// <summary>Describes the paused routes of a virtual host.</summary>
+    public IEnumerable<PausedRoute> Paused(IStoreReader view, string host)
+    {
+        if (!AuthQueries.State(view).IsEnabled) { yield break; }
+        foreach (BindingDefinition one in QueueQueries.Bindings(view, host))
+        {
+            if (host == QueueQueries.DefaultHost && one.Arguments[SnsSubscription.Endpoint] is not null
+                && SnsTopic.Find(view, one.Source) is { } topic)
+            {
+                var subscription = new SnsSubscription(one);
+                Route[] paused = [.. subscription.Routes.Where(each => IsPaused(view, each))];
+                if (paused.Length > 0) { yield return Describe(view, subscription.ArnIn(topic), paused); }
+            }
+            else if (one.Route() is { } route && IsPaused(view, route))
+            {
+                string target = $"{(one.IsToExchange ? "exchange" : "queue")} '{one.Destination}'";
+                yield return Describe(view, $"binding '{one.RoutingKey}' from '{one.Source}' to {target}", route);
+            }
+        }
+
+        foreach ((string type, string name, Route? route) in QueueQueries.Queues(view, host)
+            .Select(static one => ("dead letters", one.Name, one.Route()))
+            .Concat(QueueQueries.Exchanges(view, host)
+                .Select(static one => ("alternate exchange", one.Name, one.Route()))))
+        {
+            if (IsPaused(view, route)) { yield return Describe(view, $"{type} of '{name}'", route!); }
+        }
     }
 
     /// <summary>True if a route must carry no message. One that is null has no author, and never pauses.</summary>
@@ -31,6 +56,17 @@ public sealed class RouteRights
         if (route is null) { return false; }
         if (route.Verdict.Judge != _identity) { route.Verdict = (_identity, Leaks(view, route)); }
         return route.Verdict.IsPaused;
+    }
+
+    // The routes differ only in their targets.
+    private PausedRoute Describe(IStoreReader view, string name, params Route[] routes)
+    {
+        (string user, string host, string? source) = (routes[0].Author, routes[0].Host, routes[0].Source);
+        var author = QueueRights.OfUser(view, user, _grants);
+        IEnumerable<string> lacks = routes.Where(one => one.Target is { } target && !author.MayWrite(host, target))
+            .Select(static one => $"write on '{one.Target}'");
+        if (source is not null && !author.MayRead(host, source)) { lacks = lacks.Prepend($"read on '{source}'"); }
+        return new(name, ClusterUser.Shown(user), string.Join(", ", lacks));
     }
 
     private bool Leaks(IStoreReader view, Route route)

@@ -56,7 +56,7 @@ internal sealed class Publisher(QueueState state)
             return new(
                 ReplyCode.PreconditionFailed,
                 $"a route from {Refusals.Exchange(state, name)} is paused, because its author has lost a right; "
-                + "declare it again as an entitled user, or delete it");
+                + "'quorate queue list' shows both to an administrator");
         }
 
         return Router.Targets.Count switch

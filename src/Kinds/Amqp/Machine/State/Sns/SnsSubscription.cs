@@ -22,6 +22,10 @@ public sealed class SnsSubscription(BindingDefinition binding)
 
     internal Route? DeadLetterRoute => field ??= (binding with { Destination = this[DeadLetterQueue] }).Route();
 
+    /// <summary>The routes to its queue and to its dead-letter queue, if they depend on an author.</summary>
+    public IEnumerable<Route> Routes =>
+        binding.Route() is not { } route ? [] : this[DeadLetterQueue].Length > 0 ? [route, DeadLetterRoute!] : [route];
+
     /// <summary>The value of an attribute, or its default. It is empty if there is neither.</summary>
     public string this[string name] => binding.Arguments[name]?.Text ?? name switch
     {
@@ -29,6 +33,9 @@ public sealed class SnsSubscription(BindingDefinition binding)
         "FilterPolicyScope" => "MessageAttributes",
         _ => "",
     };
+
+    /// <summary>Returns an id as a UUID. Its halves are at the two ends, which have no fixed bits.</summary>
+    public static string TextOf(long id) => SqsIds.TextOf(new((ulong)id >> 32 << 32, (ulong)id & uint.MaxValue));
 
     /// <summary>Returns a subscription of a topic by its id, or null.</summary>
     public static SnsSubscription? Find(IStoreReader view, string topic, long id) =>
@@ -42,6 +49,8 @@ public sealed class SnsSubscription(BindingDefinition binding)
         .Scan(view, KeyOf(from), KeyOf(-1), BindingDefinition.Read)
         .Where(one => (topic ?? SnsTopic.Find(view, one.Source))?.Name == one.Source)
         .Select(static one => new SnsSubscription(one));
+
+    internal string ArnIn(SnsTopic topic) => $"{topic[SnsTopic.Arn]}:{TextOf(binding.Id)}";
 
     internal FilterPolicy? ParseFilter(out string problem) =>
         FilterPolicy.Parse(this["FilterPolicy"], isOfBody: this["FilterPolicyScope"] == "MessageBody", out problem);
