@@ -22,7 +22,12 @@ internal sealed class FormParameters : Parameters
     {
         var root = new FormParameters();
         foreach ((string name, string value) in head.Parameters) { root.Add(name, value); }
-        if (body.Count((byte)'&') >= MaxItems) { throw AwsException.Malformed("The form has too many parameters."); }
+        if (body.Count((byte)'&') >= MaxItems)
+        {
+            throw AwsException.Malformed(
+                $"The form has more than {MaxItems} parameters. Send fewer messages or attributes in one request.");
+        }
+
         if (!Utf8.IsValid(body)) { throw AwsException.Malformed("The request is not valid UTF-8."); }
         foreach (Range range in body.Split((byte)'&'))
         {
