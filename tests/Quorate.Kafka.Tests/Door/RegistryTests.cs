@@ -190,6 +190,45 @@ public sealed class RegistryTests : IDisposable
         Assert.Equal("3", await _client.RegisterAsync("s", "'long'"));
     }
 
+    [Theory]
+    [InlineData("AVRO", "{'type':'record','name':'R','fields':[{'name':'x','type':'int','default':null}]}")]
+    [InlineData("AVRO", "{'type':'enum','name':'E','namespace':'my-shop','symbols':['A']}")]
+    [InlineData("AVRO", "{'type':'enum','name':'E','symbols':['A'],'default':'B'}")]
+    [InlineData("JSON", "{'$ref':'other.json'}")]
+    public async Task A_flawed_schema_can_be_imported_and_its_producers_continue(string type, string schema)
+    {
+        string more = $"'schemaType':'{type}'";
+        await _client.ExpectAsync("error 42201", Register, Body(schema, more));
+        await _client.AskAsync("PUT /mode", "{'mode':'IMPORT'}");
+        await _client.RegisterAsync("s", schema, $"{more},'id':7");
+        await _client.AskAsync("PUT /mode", "{'mode':'READWRITE'}");
+        await _client.ExpectAsync(schema, "GET /schemas/ids/7/schema");
+        Assert.Equal("7", await _client.RegisterAsync("s", schema, more));
+        Assert.Equal("7", await _client.FieldAsync("id", "POST /subjects/s", Body(schema, more)));
+    }
+
+    [Fact]
+    public async Task A_repeated_key_has_its_last_value_and_an_invalid_default_counts_as_none()
+    {
+        await _client.AskAsync("PUT /mode", "{'mode':'IMPORT'}");
+        await _client.RegisterAsync("s", WithInt.Replace("0", "0,'default':null", StringComparison.Ordinal), "'id':7");
+        await _client.AskAsync("PUT /mode", "{'mode':'READWRITE'}");
+        await _client.AskAsync("PUT /config", "{'compatibility':'FULL'}");
+        await _client.ExpectAsync("error 409", Register, Body(Empty));
+        await _client.RegisterAsync("s", WithInt);
+    }
+
+    [Fact]
+    public async Task A_schema_shares_its_limit_of_memory_with_its_references()
+    {
+        await _client.RegisterAsync("r", Wide('a'));
+        await _client.ExpectAsync("error 42201", Register, Body(Wide('b'), Reference));
+        await _client.RegisterAsync("s", Wide('b'));
+
+        static string Wide(char letter) => $"{{'type':'fixed','size':1,'name':'{new string(letter, 1000)}.F',"
+            + $"'aliases':[{string.Join(',', Enumerable.Range(0, 7000).Select(static i => $"'a{i}'"))}]}}";
+    }
+
     [Fact]
     public async Task A_reset_forgets_subjects_and_keeps_ids_readable()
     {

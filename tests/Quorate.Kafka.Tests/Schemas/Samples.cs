@@ -19,10 +19,10 @@ internal static class Samples
     public static string Quoted(string text) => text.Replace('\'', '"');
 
     public static Schema Avro(string text, params SchemaReference[] references) =>
-        Schema.Parse(SchemaType.Avro, Quoted(text), references);
+        Schema.Parse(SchemaType.Avro, Quoted(text), references).Validate();
 
     public static Schema Json(string text, params SchemaReference[] references) =>
-        Schema.Parse(SchemaType.Json, Quoted(text), references);
+        Schema.Parse(SchemaType.Json, Quoted(text), references).Validate();
 
     public static Schema Proto(string text, params SchemaReference[] references) =>
         Schema.Parse(SchemaType.Protobuf, text, references);

@@ -71,6 +71,8 @@ public sealed partial class SchemaFuzzTests
             Exception? error = Record.Exception(() =>
             {
                 if (UnlessRefused(() => Schema.Parse(original.Type, text, [])) is not { } schema) { return; }
+                Assert.Equal(schema.Canonical, Schema.Parse(schema.Type, schema.Canonical, []).Canonical);
+                if (UnlessRefused(() => schema.Validate()) is null) { return; }
                 accepted++;
                 Check(schema, original, random);
             });

@@ -28,6 +28,17 @@ public sealed class SchemaLimitTests
     }
 
     [Fact]
+    public void A_short_schema_that_expands_stops_at_its_limit_of_memory()
+    {
+        Schema schema = Json($"{{'$defs':{{'{new string('x', 4000)}':{{'oneOf':[{Repeat(2000, _ => "{},")}true]}}}}}}");
+        var memory = new SchemaMemory(1 << 20);
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        AssertRefused("too complex", () => schema.Validate(memory));
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 2 << 20);
+        Assert.True(memory.IsExceeded);
+    }
+
+    [Fact]
     public void A_small_record_cannot_expand_without_end()
     {
         byte[] count = [0xFE, 0xFF, 0xFF, 0xFF, 0xFF, 0x7F];

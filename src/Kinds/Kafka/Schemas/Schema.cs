@@ -20,7 +20,7 @@ public enum SchemaType
 /// <summary>A schema that another one uses, with its Avro name, its import path or its <c>$ref</c>.</summary>
 public sealed record SchemaReference(string Name, Schema Schema);
 
-/// <summary>A valid schema with its references. It is immutable, so threads may share it.</summary>
+/// <summary>A schema with its references. It is immutable, so threads may share it.</summary>
 public sealed class Schema
 {
     /// <summary>The maximum number of characters in one schema.</summary>
@@ -47,9 +47,10 @@ public sealed class Schema
     /// <summary>A FileDescriptorProto in base64 for Protobuf, and the canonical text otherwise.</summary>
     public string Serialized => _parsed is ProtoSchema proto ? proto.Serialize() : Canonical;
 
-    /// <summary>Parses and validates a schema. Protobuf may be text or a FileDescriptorProto in base64.</summary>
-    /// <exception cref="SchemaException">The schema is invalid or exceeds a limit.</exception>
-    public static Schema Parse(SchemaType type, string text, IReadOnlyList<SchemaReference> references)
+    /// <summary>Parses a schema. Protobuf may be text or a FileDescriptorProto in base64.</summary>
+    /// <exception cref="SchemaException">The schema is unreadable or exceeds a limit.</exception>
+    public static Schema Parse(
+        SchemaType type, string text, IReadOnlyList<SchemaReference> references, SchemaMemory? memory = null)
     {
         if (string.IsNullOrWhiteSpace(text)) { throw new SchemaException("The schema is empty."); }
         Budget.CheckLength(text.Length);
@@ -69,10 +70,11 @@ public sealed class Schema
             throw new SchemaException($"The schema has more than {MaxReferences} direct and indirect references.");
         }
 
+        memory ??= new();
         IParsedSchema parsed = type switch
         {
-            SchemaType.Avro => new AvroSchema(text, Reached<AvroSchema>().Values),
-            SchemaType.Protobuf => new ProtoSchema(text, Reached<ProtoSchema>()),
+            SchemaType.Avro => new AvroSchema(text, Reached<AvroSchema>().Values, memory),
+            SchemaType.Protobuf => new ProtoSchema(text, Reached<ProtoSchema>(), memory),
             SchemaType.Json => new JsonSchema(text, Reached<JsonSchema>()),
             _ => throw new ArgumentOutOfRangeException(nameof(type)),
         };
@@ -85,11 +87,20 @@ public sealed class Schema
             new(reached.Select(static one => KeyValuePair.Create(one.Name, (T)one.Schema._parsed)));
     }
 
+    /// <summary>Returns this schema, unless it has a flaw that only an imported one may have.</summary>
+    /// <exception cref="SchemaException">The schema is invalid or exceeds a limit.</exception>
+    public Schema Validate(SchemaMemory? memory = null)
+    {
+        _parsed.Validate(memory ?? new());
+        return this;
+    }
+
     /// <summary>Lists why this schema cannot read the writer's data, or why that cannot be decided.</summary>
-    public IReadOnlyList<string> ProblemsReading(Schema writer)
+    public IReadOnlyList<string> ProblemsReading(Schema writer, SchemaMemory? memory = null)
     {
         if (writer.Type != Type) { return [$"The reader's schema type is {Type}, but the writer's is {writer.Type}."]; }
-        try { return _parsed.ProblemsReading(writer._parsed); }
+        memory ??= new();
+        try { return memory.Borrow(() => _parsed.ProblemsReading(writer._parsed, memory)); }
         catch (SchemaException error) { return [$"Compatibility cannot be decided. {error.Message}"]; }
     }
 

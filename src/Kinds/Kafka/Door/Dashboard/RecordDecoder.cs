@@ -15,32 +15,77 @@ internal sealed class RecordDecoder(StreamCall call, HttpClient registry, int ma
 {
     private const int PrefixBytes = 5; // A zero, and the id.
 
-    private static readonly TimeSpan MaxTime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxTime = TimeSpan.FromSeconds(5); // Longer than a search.
 
     private readonly Dictionary<string, Task<Schema?>> _schemas = [];
-    private readonly long _begun = call.Node.Time.GetTimestamp();
-    private long _length;
+    private readonly SchemaMemory _memory = new();
+    private long _charged;
+    private TimeSpan _spent;
+
+    /// <summary>True if <see cref="TextOf"/> has failed for a field that may have a schema.</summary>
+    public bool HasFailed { get; private set; }
+
+    private bool IsExhausted => _charged > SchemaMemory.MaxBytes / 2 || _spent > MaxTime;
+
+    /// <summary>Returns the schema id with which a key or a value begins, or null.</summary>
+    public static int? IdOf(ReadOnlySpan<byte> field) =>
+        field is [0, _, _, _, _, ..] && BinaryPrimitives.ReadInt32BigEndian(field[1..]) is > 0 and var id ? id : null;
+
+    /// <summary>Loads schemas for <see cref="TextOf"/>.</summary>
+    public async Task PrepareAsync(IEnumerable<int> ids)
+    {
+        foreach (int id in ids.TakeWhile(_ => !IsExhausted))
+        {
+            long begun = call.Node.Time.GetTimestamp();
+            try { await FindAsync(PathOf(id)).ConfigureAwait(false); }
+            catch (Exception e) when (e is SchemaException or HttpRequestException) { HasFailed = true; }
+            finally { _spent += call.Node.Time.GetElapsedTime(begun); }
+        }
+    }
+
+    /// <summary>Returns the JSON text of a key or a value, or null.</summary>
+    public string? TextOf(ReadOnlySpan<byte> field)
+    {
+        if (IdOf(field) is not { } id) { return null; }
+        long begun = call.Node.Time.GetTimestamp();
+        try
+        {
+            if (_spent <= MaxTime
+                && _schemas.GetValueOrDefault(PathOf(id)) is { IsCompletedSuccessfully: true, Result: var schema })
+            {
+                return schema?.Decode(field[PrefixBytes..].ToArray());
+            }
+        }
+        catch (SchemaException)
+        {
+            // The page warns that the search was incomplete.
+        }
+        finally
+        {
+            _spent += call.Node.Time.GetElapsedTime(begun);
+        }
+
+        HasFailed = true;
+        return null;
+    }
 
     /// <summary>Adds the JSON text of a field to a message, or the reason why the field has none.</summary>
     public async Task DecodeAsync(JsonObject message, string field)
     {
         byte[] bytes = Convert.FromBase64String((string?)message[field + "64"] ?? "");
-        if (bytes is not [0, _, _, _, _, ..]
-            || BinaryPrimitives.ReadInt32BigEndian(bytes.AsSpan(1)) is not (> 0 and var id))
-        {
-            return;
-        }
+        if (IdOf(bytes) is not { } id) { return; }
 
         // The page reads such a message again by itself when the user opens it.
-        if (_length > SchemaLoader.MaxLength || call.Node.Time.GetElapsedTime(_begun) > MaxTime)
+        if (IsExhausted)
         {
             message["isUndecoded"] = true;
             return;
         }
 
+        long begun = call.Node.Time.GetTimestamp();
         try
         {
-            if (await FindAsync($"schemas/ids/{id}").ConfigureAwait(false) is not { } schema) { return; }
+            if (await FindAsync(PathOf(id)).ConfigureAwait(false) is not { } schema) { return; }
             message[field + "Schema"] = $"{(schema.Type == SchemaType.Json ? "JSON" : schema.Type)} schema {id}";
             if (bytes.Length < (int)message[field + "Bytes"]!)
             {
@@ -56,10 +101,22 @@ internal sealed class RecordDecoder(StreamCall call, HttpClient registry, int ma
         {
             message[field + "Problem"] = e.Message;
         }
+        finally
+        {
+            _spent += call.Node.Time.GetElapsedTime(begun);
+        }
     }
 
     /// <summary>Returns the memory of the schemas.</summary>
-    public void Dispose() => call.Memory.Add(-SchemaLoader.Expansion * _length);
+    public void Dispose() => call.Memory.Add(-_charged);
+
+    private static string PathOf(int id) => $"schemas/ids/{id}";
+
+    private void Charge(long bytes)
+    {
+        _charged += bytes;
+        call.Memory.Add(bytes);
+    }
 
     private Task<Schema?> FindAsync(string path) =>
         _schemas.TryGetValue(path, out Task<Schema?>? known) ? known : _schemas[path] = LoadAsync(path);
@@ -71,8 +128,7 @@ internal sealed class RecordDecoder(StreamCall call, HttpClient registry, int ma
         if (response.StatusCode == HttpStatusCode.NotFound) { return null; }
         JsonNode found = JsonNode.Parse(await response.Content.ReadAsByteArrayAsync(call.Stop).ConfigureAwait(false))!;
         string text = (string?)found["schema"] ?? throw new HttpRequestException((string?)found["message"]);
-        _length += text.Length;
-        call.Memory.Add(SchemaLoader.Expansion * text.Length);
+        Charge(SchemaLoader.Expansion * text.Length);
         var references = new List<SchemaReference>();
         foreach (JsonNode? one in found["references"]?.AsArray() ?? [])
         {
@@ -81,6 +137,9 @@ internal sealed class RecordDecoder(StreamCall call, HttpClient registry, int ma
             references.Add(new((string)one["name"]!, other));
         }
 
-        return Schema.Parse(SchemaLoader.TypeOf((string)found["schemaType"]!), text, references);
+        long before = _memory.Bytes;
+        Schema schema = Schema.Parse(SchemaLoader.TypeOf((string)found["schemaType"]!), text, references, _memory);
+        Charge(_memory.Bytes - before);
+        return schema;
     }
 }

@@ -97,7 +97,7 @@ internal static class SchemaChecks
     // A serializer derives its text from generated code, so it may differ in form from the file that was registered.
     private static async ValueTask<SubjectVersion?> FindAsync(RegistryCall call, List<SubjectVersion> versions)
     {
-        SentSchema sent = await SentSchema.ReadAsync(call, call.Flag("deleted")).ConfigureAwait(false);
+        SentSchema sent = await SentSchema.ReadAsync(call, isLookup: true).ConfigureAwait(false);
         if (versions.FindLast(one => one.Fingerprint == sent.Stored.Fingerprint) is { } same) { return same; }
         HashSet<StoredReference> references = [.. sent.Stored.References];
         foreach (SubjectVersion version in Enumerable.Reverse(versions))
@@ -119,12 +119,13 @@ internal static class SchemaChecks
     {
         foreach (SubjectVersion version in compared.Where(one => one.Fingerprint != sent.Stored.Fingerprint))
         {
-            Schema old = await new SchemaLoader(call, sent.Bytes).LoadAsync(version.Id).ConfigureAwait(false);
-            List<string> problems = await call.ComputeAsync<List<string>>(() =>
+            var loader = new SchemaLoader(call, sent.Bytes);
+            Schema old = await loader.LoadAsync(version.Id).ConfigureAwait(false);
+            List<string> problems = await loader.ComputeAsync<List<string>>(memory =>
             [
-                .. (settings.ChecksBackward ? sent.Parsed.ProblemsReading(old) : [])
+                .. (settings.ChecksBackward ? sent.Parsed.ProblemsReading(old, memory) : [])
                     .Select(problem => $"The new schema cannot read version {version.Number}: {problem}"),
-                .. (settings.ChecksForward ? old.ProblemsReading(sent.Parsed) : [])
+                .. (settings.ChecksForward ? old.ProblemsReading(sent.Parsed, memory) : [])
                     .Select(problem => $"Version {version.Number} cannot read the new schema: {problem}"),
             ]).ConfigureAwait(false);
             if (problems.Count > 0) { return problems; }

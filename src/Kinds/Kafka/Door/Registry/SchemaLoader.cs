@@ -8,15 +8,20 @@ namespace Quorate.Kafka.Door.Registry;
 /// <param name="heldBytes">The memory of the other schemas that the request still needs.</param>
 internal sealed class SchemaLoader(RegistryCall call, long heldBytes = 0)
 {
-    /// <summary>An estimate of the memory that parsing takes for each byte of a schema.</summary>
+    /// <summary>An estimate of the memory for each byte of a schema's text and its other forms.</summary>
     public const int Expansion = 24;
 
     /// <summary>The maximum characters of a schema together with all that it refers to.</summary>
     public const int MaxLength = 2 * Schema.MaxLength;
 
+    // Two such schemas leave room for their comparison.
+    private const long MaxNewBytes = SchemaMemory.MaxBytes * 3 / 8;
+    private const int FirstBytes = 4096;
+
     private readonly Dictionary<int, Schema> _parsed = [];
     private int _references = -1; // The schema itself does not count.
     private long _length;
+    private long _counted;
 
     /// <summary>The memory that the request holds for parsed schemas.</summary>
     public long Bytes { get; private set; } = heldBytes;
@@ -37,6 +42,35 @@ internal sealed class SchemaLoader(RegistryCall call, long heldBytes = 0)
     {
         await ReserveAsync(Math.Min(schema.Text.Length, Schema.MaxLength)).ConfigureAwait(false);
         return await BuildAsync(schema).ConfigureAwait(false);
+    }
+
+    /// <summary>Runs work within reserved memory, and repeats it with more if that was too little.</summary>
+    public async ValueTask<T> ComputeAsync<T>(Func<SchemaMemory, T> work)
+    {
+        long most = SchemaMemory.MaxBytes - _counted;
+        for (long wanted = FirstBytes + (Expansion * _length); ; wanted *= 4)
+        {
+            long limit = Math.Min(wanted, most);
+            await call.ReserveAsync(call.Session.Memory.Scratch, Bytes + limit).ConfigureAwait(false);
+            var memory = new SchemaMemory(limit);
+            try
+            {
+                T result = await call.ComputeAsync(() => work(memory)).ConfigureAwait(false);
+                if (memory.IsExceeded && limit < most) { continue; }
+                (_counted, Bytes) = (_counted + memory.Bytes, Bytes + memory.Bytes);
+                return result;
+            }
+            catch (SchemaException) when (memory.IsExceeded && limit < most)
+            {
+                // The next attempt has more.
+            }
+        }
+    }
+
+    /// <summary>Refuses a new schema that is too complex to be compared later.</summary>
+    public void CheckComplexity()
+    {
+        if (_counted > MaxNewBytes) { throw new SchemaException("The schema and its references are too complex."); }
     }
 
     /// <summary>Refuses a schema that could not be loaded again if its text grew by this many characters.</summary>
@@ -65,7 +99,7 @@ internal sealed class SchemaLoader(RegistryCall call, long heldBytes = 0)
             references.Add(new(reference.Name, await LoadAsync(id).ConfigureAwait(false)));
         }
 
-        return await call.ComputeAsync(() => Schema.Parse(TypeOf(schema.Type), schema.Text, references))
+        return await ComputeAsync(memory => Schema.Parse(TypeOf(schema.Type), schema.Text, references, memory))
             .ConfigureAwait(false);
     }
 }

@@ -11,7 +11,7 @@ namespace Quorate.Kafka.Door.Registry;
 internal sealed record SentSchema(StoredSchema Stored, Schema Parsed, long Bytes)
 {
     /// <summary>Parses the schema, and resolves its references in the request's view.</summary>
-    public static async ValueTask<SentSchema> ReadAsync(RegistryCall call, bool acceptsDeleted = false)
+    public static async ValueTask<SentSchema> ReadAsync(RegistryCall call, bool isLookup = false)
     {
         if (call.Body.Used.FirstOrDefault(static name =>
             name is "ruleSet" or "metadata" or "schemaTagsToAdd" or "schemaTagsToRemove") is { } unsupported)
@@ -26,13 +26,14 @@ internal sealed record SentSchema(StoredSchema Stored, Schema Parsed, long Bytes
             throw Invalid($"A schema may have {Schema.MaxReferences} references.");
         }
 
+        bool acceptsDeleted = isLookup && call.Flag("deleted");
         var sent = new StoredSchema(
             Fingerprint: default, type, call.Body.Text("schema") ?? throw Invalid("The field 'schema' is missing."),
             [.. call.Body.List("references").Select(one => Resolve(call, one, acceptsDeleted)).Distinct()]);
         var loader = new SchemaLoader(call);
         Schema parsed = await loader.ParseAsync(sent).ConfigureAwait(false);
-        bool normalizes =
-            call.Flag("normalize") || SubjectSettings.Effective(call.View, call.Subject).Normalizes == true;
+        var settings = SubjectSettings.Effective(call.View, call.Subject);
+        bool normalizes = call.Flag("normalize") || settings.Normalizes == true;
         StoredSchema stored = await call.ComputeAsync(() => normalizes
             ? sent with
             {
@@ -42,7 +43,17 @@ internal sealed record SentSchema(StoredSchema Stored, Schema Parsed, long Bytes
             : sent with { Text = parsed.Canonical }).ConfigureAwait(false);
         loader.CheckSize(stored.Text, stored.Text.Length - sent.Text.Length);
         UInt128 fingerprint = Fingerprints.Of(SHA256.HashData(stored.Encode()));
-        return new(stored with { Fingerprint = fingerprint }, parsed, loader.Bytes);
+        var result = new SentSchema(stored with { Fingerprint = fingerprint }, parsed, loader.Bytes);
+
+        // The producers of an imported schema go on registering it, with its flaws.
+        if (isLookup || SchemaQueries.IdOf(call.View, fingerprint) is not null) { return result; }
+        if (settings.Mode != SubjectSettings.Import)
+        {
+            await loader.ComputeAsync(parsed.Validate).ConfigureAwait(false);
+        }
+
+        loader.CheckComplexity();
+        return result;
     }
 
     private static StoredReference Resolve(RegistryCall call, RequestFields reference, bool acceptsDeleted)

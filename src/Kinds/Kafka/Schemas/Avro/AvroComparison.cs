@@ -1,7 +1,7 @@
 namespace Quorate.Kafka.Schemas.Avro;
 
 /// <summary>Applies the rules of schema resolution from Avro's specification.</summary>
-internal sealed class AvroComparison : PairComparison<AvroType>
+internal sealed class AvroComparison(SchemaMemory memory) : PairComparison<AvroType>(memory)
 {
     protected override IEnumerable<string> Compare(AvroType reader, AvroType writer)
     {

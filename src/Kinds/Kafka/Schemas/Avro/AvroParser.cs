@@ -4,15 +4,17 @@ using System.Text.Json;
 namespace Quorate.Kafka.Schemas.Avro;
 
 /// <summary>Builds and validates the types that the JSON of an Avro schema declares.</summary>
-internal sealed class AvroParser
+internal sealed class AvroParser(SchemaMemory memory)
 {
-    private readonly Budget _budget = new("schema");
+    private readonly Budget _budget = new("schema", memory);
     private readonly Dictionary<string, AvroType> _named = [];
     private readonly List<AvroType> _defined = [];
+    private string? _flaw;
 
-    public static (AvroType Root, List<AvroType> Defined) Parse(JsonElement source, IEnumerable<AvroType> imported)
+    public static (AvroType Root, List<AvroType> Defined, string? Flaw) Parse(
+        JsonElement source, IEnumerable<AvroType> imported, SchemaMemory memory)
     {
-        var parser = new AvroParser();
+        var parser = new AvroParser(memory);
         foreach (AvroType type in imported) { parser._named.TryAdd(parser._budget.Pay(type.FullName), type); }
         AvroType root = parser.Read(source, "", "the root");
 
@@ -23,12 +25,14 @@ internal sealed class AvroParser
             {
                 if (field.Default is { } value && !parser.Fits(field.Type, value))
                 {
-                    throw Invalid($"{type.FullName}.{field.Name}", $"the default is no valid {field.Type.FullName}");
+                    field.Default = null;
+                    parser._flaw ??= Invalid(
+                        $"{type.FullName}.{field.Name}", $"the default is no valid {field.Type.FullName}").Message;
                 }
             }
         }
 
-        return (root, parser._defined);
+        return (root, parser._defined, parser._flaw);
     }
 
     private static SchemaException Invalid(string place, string reason) =>
@@ -73,6 +77,12 @@ internal sealed class AvroParser
         }
     }
 
+    private string Checked(string name)
+    {
+        _flaw ??= Names.Flaw(name);
+        return name;
+    }
+
     private string Qualify(string name, string space) =>
         _budget.Pay(name.Contains('.', StringComparison.Ordinal) ? name.TrimStart('.') : Names.Join(space, name));
 
@@ -109,7 +119,12 @@ internal sealed class AvroParser
     private AvroType Define(string kind, JsonElement source, string space, string place)
     {
         string name = Text(source, "name", place) ?? throw Invalid(place, $"the {kind} has no name");
-        name = Names.CheckedPath(Qualify(name, Text(source, "namespace", place) ?? space));
+        name = Qualify(name, Text(source, "namespace", place) ?? space);
+        if (name.Length > Names.MaxLength || name.Split('.').Select(Checked).Contains(""))
+        {
+            throw Invalid(place, $"the name '{name}' is too long, or has an empty part");
+        }
+
         space = Names.Parent(name);
         var type = new AvroType(kind, place, source)
         {
@@ -131,11 +146,12 @@ internal sealed class AvroParser
         else if (kind == "enum")
         {
             type.Symbols = Texts(source, "symbols", name) ?? throw Invalid(name, "'symbols' is missing");
-            CheckDistinct(type.Symbols.Select(Names.Checked), name, "enum");
+            CheckDistinct(type.Symbols.Select(Checked), name, "enum");
             type.DefaultSymbol = Text(source, "default", name);
             if (type.DefaultSymbol is { } symbol && !type.Symbols.Contains(symbol))
             {
-                throw Invalid(name, $"the default '{symbol}' is not one of the symbols");
+                type.DefaultSymbol = null;
+                _flaw ??= Invalid(name, $"the default '{symbol}' is not one of the symbols").Message;
             }
         }
         else if (source.Find("fields") is { ValueKind: JsonValueKind.Array } fields)
@@ -150,7 +166,7 @@ internal sealed class AvroParser
     private void AddField(AvroType owner, JsonElement source, string space)
     {
         string name = Text(source, "name", owner.FullName) ?? throw Invalid(owner.FullName, "a field has no name");
-        string place = _budget.Pay($"{owner.FullName}.{Names.Checked(name)}");
+        string place = _budget.Pay($"{owner.FullName}.{Checked(name)}");
         if (Text(source, "order", place)?.ToLowerInvariant() is not (null or "ascending" or "descending" or "ignore"))
         {
             throw Invalid(place, "'order' must be ascending, descending or ignore");

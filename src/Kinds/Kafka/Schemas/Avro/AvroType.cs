@@ -4,7 +4,8 @@ namespace Quorate.Kafka.Schemas.Avro;
 
 internal sealed record AvroField(string Name, AvroType Type, string[] Aliases, JsonElement Source)
 {
-    public JsonElement? Default { get; } = Source.Find("default");
+    /// <summary>The default, unless the parser has found it invalid.</summary>
+    public JsonElement? Default { get; set; } = Source.Find("default");
 }
 
 /// <summary>One type of an Avro schema. Only the parser changes it.</summary>

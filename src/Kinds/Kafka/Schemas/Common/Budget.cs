@@ -5,13 +5,15 @@ namespace Quorate.Kafka.Schemas;
 /// <summary>
 /// Bounds the time, memory and stack of one operation. It counts steps, so the load of a member changes no answer.
 /// </summary>
-internal sealed class Budget(string subject, int maxDepth = Budget.MaxDepth)
+internal sealed class Budget(string subject, SchemaMemory? memory = null, int maxDepth = Budget.MaxDepth)
 {
     public const int MaxLength = 1 << 20;
     public const int MaxDepth = 200;
 
-    /// <summary>The steps that an object with a few collections costs. One step stands for about 16 bytes.</summary>
+    /// <summary>The steps that an object with a few collections costs.</summary>
     public const int ObjectSteps = 20;
+
+    private const int StepBytes = 16;
 
     private long _steps = 3_000_000;
     private int _depth;
@@ -23,7 +25,10 @@ internal sealed class Budget(string subject, int maxDepth = Budget.MaxDepth)
 
     public void Spend(long steps = 1)
     {
-        if ((_steps -= steps) < 0) { throw new SchemaException($"The {subject} is too large or too complex."); }
+        if ((_steps -= steps) < 0 || memory?.TryTake(steps * StepBytes) == false)
+        {
+            throw new SchemaException($"The {subject} is too large or too complex.");
+        }
     }
 
     /// <summary>Pays for building, hashing or comparing a string, and returns it.</summary>

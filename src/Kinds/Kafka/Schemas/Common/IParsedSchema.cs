@@ -7,8 +7,13 @@ internal interface IParsedSchema
 
     string Normalized { get; }
 
+    /// <summary>Refuses the flaws that parsing has tolerated.</summary>
+    void Validate(SchemaMemory memory)
+    {
+    }
+
     /// <summary>Compares this schema with a writer of the same language.</summary>
-    IReadOnlyList<string> ProblemsReading(IParsedSchema writer);
+    IReadOnlyList<string> ProblemsReading(IParsedSchema writer, SchemaMemory memory);
 
     string Decode(ReadOnlyMemory<byte> data);
 }

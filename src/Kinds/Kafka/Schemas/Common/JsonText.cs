@@ -12,6 +12,7 @@ internal static class JsonText
 {
     public const int MaxBytes = 4 << 20;
 
+    /// <summary>Parses JSON. Of a repeated property it keeps the last value, as Confluent's registry does.</summary>
     public static JsonElement Parse(ReadOnlySpan<byte> text, string subject, bool allowsComments = false)
     {
         try
@@ -19,13 +20,12 @@ internal static class JsonText
             JsonElement root = JsonElement.Parse(text, new()
             {
                 MaxDepth = Budget.MaxDepth,
-                AllowDuplicateProperties = false,
                 CommentHandling = allowsComments ? JsonCommentHandling.Skip : JsonCommentHandling.Disallow,
             });
 
-            // The parser accepts half a surrogate pair, which would fail later, when the string is read.
-            _ = Write(root.WriteTo);
-            return root;
+            // This also refuses half a surrogate pair, which the parser accepts.
+            return JsonElement.Parse(
+                Write(json => json.WriteDistinct(root, sorts: false)), new() { MaxDepth = Budget.MaxDepth });
         }
         catch (Exception error) when (error is JsonException or InvalidOperationException or ArgumentException)
         {
@@ -64,15 +64,20 @@ internal static class JsonText
     }
 
     /// <summary>Writes a value with the properties of all its objects in order.</summary>
-    public static void WriteSorted(this Utf8JsonWriter json, JsonElement value)
+    public static void WriteSorted(this Utf8JsonWriter json, JsonElement value) =>
+        json.WriteDistinct(value, sorts: true);
+
+    private static void WriteDistinct(this Utf8JsonWriter json, JsonElement value, bool sorts)
     {
         if (value.ValueKind == JsonValueKind.Object)
         {
+            OrderedDictionary<string, JsonElement> last = new(value.GetPropertyCount());
+            foreach (JsonProperty one in value.EnumerateObject()) { last[one.Name] = one.Value; }
             json.WriteStartObject();
-            foreach (JsonProperty one in value.EnumerateObject().OrderBy(one => one.Name, StringComparer.Ordinal))
+            foreach (string name in sorts ? last.Keys.Order(StringComparer.Ordinal) : last.Keys.AsEnumerable())
             {
-                json.WritePropertyName(one.Name);
-                json.WriteSorted(one.Value);
+                json.WritePropertyName(name);
+                json.WriteDistinct(last[name], sorts);
             }
 
             json.WriteEndObject();
@@ -80,7 +85,7 @@ internal static class JsonText
         else if (value.ValueKind == JsonValueKind.Array)
         {
             json.WriteStartArray();
-            foreach (JsonElement item in value.EnumerateArray()) { json.WriteSorted(item); }
+            foreach (JsonElement item in value.EnumerateArray()) { json.WriteDistinct(item, sorts); }
             json.WriteEndArray();
         }
         else { value.WriteTo(json); }

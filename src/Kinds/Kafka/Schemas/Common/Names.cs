@@ -7,11 +7,12 @@ internal static class Names
 
     public static bool IsLetter(char letter) => char.IsAsciiLetterOrDigit(letter) || letter == '_';
 
-    public static string Checked(string name) =>
+    public static string? Flaw(string name) =>
         name.Length is > 0 and <= MaxLength && !char.IsAsciiDigit(name[0]) && name.All(IsLetter)
-            ? name
-            : throw new SchemaException(
-                $"The name '{name}' is invalid. Use letters, digits and underscores, and do not start with a digit.");
+            ? null
+            : $"The name '{name}' is invalid. Use letters, digits and underscores, and do not start with a digit.";
+
+    public static string Checked(string name) => Flaw(name) is { } flaw ? throw new SchemaException(flaw) : name;
 
     public static string CheckedPath(string name) => name.Length <= MaxLength
         ? string.Join('.', name.Split('.').Select(Checked))

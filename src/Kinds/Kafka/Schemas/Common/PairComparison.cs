@@ -5,7 +5,7 @@ namespace Quorate.Kafka.Schemas;
 /// A pair in progress is assumed to be compatible. If that assumption was used and proves wrong, the successes since
 /// the pair began are forgotten. Failures depend on no assumption, so each pair fails at most once.
 /// </remarks>
-internal abstract class PairComparison<T>
+internal abstract class PairComparison<T>(SchemaMemory memory)
     where T : class
 {
     private const int MaxProblems = 20;
@@ -14,7 +14,7 @@ internal abstract class PairComparison<T>
     private readonly HashSet<(T, T)> _reused = [];
     private readonly Stack<(T, T)> _successes = [];
 
-    protected Budget Budget { get; } = new("comparison", maxDepth: 500);
+    protected Budget Budget { get; } = new("comparison", memory, maxDepth: 500);
 
     public string[] Problems(T reader, T writer)
     {

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 namespace Quorate.Kafka.Schemas.Json;
 
 /// <summary>Applies Confluent's strict rules, under which an object is open unless its schema closes it.</summary>
-internal sealed class JsonComparison : PairComparison<JsonRule>
+internal sealed class JsonComparison(SchemaMemory memory) : PairComparison<JsonRule>(memory)
 {
     private const int MaxPatternLength = 500;
     private const int PatternSteps = 50_000;

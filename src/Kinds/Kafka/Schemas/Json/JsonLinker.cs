@@ -4,17 +4,17 @@ using System.Text.Json;
 namespace Quorate.Kafka.Schemas.Json;
 
 /// <summary>Resolves each <c>$ref</c> within a schema and its references. A URI is only a name here.</summary>
-internal sealed class JsonLinker
+internal sealed class JsonLinker(SchemaMemory memory)
 {
     private static readonly Uri Origin = new("schema://registry/");
 
-    private readonly Budget _budget = new("schema");
+    private readonly Budget _budget = new("schema", memory);
     private readonly Dictionary<JsonSchema, JsonLoader> _loaders = [];
     private readonly List<(JsonLoader Loader, JsonRule Rule, Uri Base)> _references = [];
 
-    public static JsonRule Link(JsonSchema schema)
+    public static JsonRule Link(JsonSchema schema, SchemaMemory memory)
     {
-        var linker = new JsonLinker();
+        var linker = new JsonLinker(memory);
         JsonRule root = linker.Open(schema, "").Load(new(schema.Source, "#", Origin));
 
         // Resolving a reference can load more of them.

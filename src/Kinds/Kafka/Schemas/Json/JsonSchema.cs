@@ -3,17 +3,15 @@ using System.Text.Json;
 
 namespace Quorate.Kafka.Schemas.Json;
 
+/// <summary>Keeps no rules, because those of each reference would repeat those of its own references.</summary>
 internal sealed class JsonSchema : IParsedSchema
 {
-    private readonly JsonRule _root;
-
     public JsonSchema(string text, OrderedDictionary<string, JsonSchema> references)
     {
         Source = JsonText.Parse(Encoding.UTF8.GetBytes(text), "schema");
         References = references;
         Canonical = JsonText.Write(Source.WriteTo);
         Normalized = JsonText.Write(json => json.WriteSorted(Source));
-        _root = JsonLinker.Link(this);
     }
 
     public JsonElement Source { get; }
@@ -24,8 +22,10 @@ internal sealed class JsonSchema : IParsedSchema
 
     public string Normalized { get; }
 
-    public IReadOnlyList<string> ProblemsReading(IParsedSchema writer) =>
-        new JsonComparison().Problems(_root, ((JsonSchema)writer)._root);
+    public void Validate(SchemaMemory memory) => JsonLinker.Link(this, memory);
+
+    public IReadOnlyList<string> ProblemsReading(IParsedSchema writer, SchemaMemory memory) =>
+        new JsonComparison(memory).Problems(JsonLinker.Link(this, memory), JsonLinker.Link((JsonSchema)writer, memory));
 
     public string Decode(ReadOnlyMemory<byte> data) => JsonText.Write(JsonText.Parse(data.Span, "record").WriteTo);
 }

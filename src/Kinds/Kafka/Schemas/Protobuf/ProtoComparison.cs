@@ -1,7 +1,8 @@
 namespace Quorate.Kafka.Schemas.Protobuf;
 
 /// <summary>Applies Confluent's rules, which match messages by name and fields by number.</summary>
-internal sealed class ProtoComparison(ProtoFile readerFile, ProtoFile writerFile) : PairComparison<ProtoMessage>
+internal sealed class ProtoComparison(ProtoFile readerFile, ProtoFile writerFile, SchemaMemory memory)
+    : PairComparison<ProtoMessage>(memory)
 {
     public string[] Run() => (readerFile.Proto.Package, writerFile.Proto.Package) is var (name, old) && name != old
         ? [Problem("PACKAGE_CHANGED", "the package", $"the reader has '{name}', but the writer has '{old}'")]

@@ -4,21 +4,22 @@ using static Quorate.Kafka.Schemas.Protobuf.ProtoFile;
 namespace Quorate.Kafka.Schemas.Protobuf;
 
 /// <summary>Declares the symbols of a descriptor, resolves its names and applies its options.</summary>
-internal sealed class ProtoLinker(ProtoFile file)
+internal sealed class ProtoLinker(ProtoFile file, SchemaMemory? memory)
 {
     public const string UnknownSyntax = "the syntax must be proto2 or proto3; editions are not supported";
 
     // This is protoc's limit.
     private const int MaxNesting = 32;
 
-    private readonly Budget _budget = new("schema", MaxNesting);
+    private readonly Budget _budget = new("schema", memory, MaxNesting);
 
     public static ProtoFile Link(
-        FileDescriptorProto proto, List<PendingOption> pending, Func<string, ProtoFile?> import)
+        FileDescriptorProto proto, List<PendingOption> pending, Func<string, ProtoFile?> import,
+        SchemaMemory? memory = null)
     {
         if (proto.Syntax is not ("" or "proto2" or "proto3")) { throw Invalid("its syntax", UnknownSyntax); }
         var file = new ProtoFile(proto);
-        var linker = new ProtoLinker(file);
+        var linker = new ProtoLinker(file, memory);
         linker.Import(import);
         linker.DeclareFile();
         foreach (ProtoField field in file.Declared.OfType<ProtoField>()) { linker.Resolve(field); }

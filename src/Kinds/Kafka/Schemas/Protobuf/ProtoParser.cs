@@ -15,7 +15,7 @@ internal sealed class ProtoParser
 
     // Confluent's registry gives every file this name.
     private readonly FileDescriptorProto _file = new() { Name = "default" };
-    private readonly Budget _budget = new("schema");
+    private readonly Budget _budget;
     private readonly List<PendingOption> _options = [];
     private readonly ProtoLexer _lexer;
     private ProtoToken _token;
@@ -24,8 +24,9 @@ internal sealed class ProtoParser
     // The enclosing messages, without the package, which may be declared later.
     private string _scope = "";
 
-    private ProtoParser(string text)
+    private ProtoParser(string text, SchemaMemory? memory)
     {
+        _budget = new("schema", memory);
         _lexer = new(text);
         _token = _lexer.Next();
         _following = _lexer.Next();
@@ -33,11 +34,11 @@ internal sealed class ProtoParser
 
     private bool IsProto3 => _file.Syntax == "proto3";
 
-    public static ProtoFile Parse(string text, Func<string, ProtoFile?> import)
+    public static ProtoFile Parse(string text, Func<string, ProtoFile?> import, SchemaMemory? memory = null)
     {
-        var parser = new ProtoParser(text);
+        var parser = new ProtoParser(text, memory);
         parser.ReadFile();
-        return ProtoLinker.Link(parser._file, parser._options, import);
+        return ProtoLinker.Link(parser._file, parser._options, import, memory);
     }
 
     private ProtoToken Take()
@@ -87,6 +88,7 @@ internal sealed class ProtoParser
 
         while (_token.Text.Length > 0)
         {
+            _budget.Spend(Budget.ObjectSteps);
             if (Accept("message")) { _file.MessageType.Add(ReadMessage(Word())); }
             else if (Accept("enum")) { _file.EnumType.Add(ReadEnum()); }
             else if (Accept("service")) { ReadService(); }

@@ -13,7 +13,8 @@ internal sealed class ProtoPrinter(ProtoFile file, Budget budget, bool sorts)
     private int _indent;
     private bool _startsSection;
 
-    public static string Print(ProtoFile file, bool sorts) => new ProtoPrinter(file, new("schema"), sorts).WriteFile();
+    public static string Print(ProtoFile file, bool sorts, SchemaMemory memory) =>
+        memory.Borrow(new ProtoPrinter(file, new("schema", memory), sorts).WriteFile);
 
     private static string Range(int first, int last, int max) =>
         first == last ? $"{first}" : last == max ? $"{first} to max" : $"{first} to {last}";

@@ -8,18 +8,19 @@ internal sealed class ProtoSchema : IParsedSchema
 {
     private readonly ProtoFile _file;
 
-    public ProtoSchema(string text, OrderedDictionary<string, ProtoSchema> references)
+    public ProtoSchema(string text, OrderedDictionary<string, ProtoSchema> references, SchemaMemory memory)
     {
         // No .proto text is valid base64, because each declaration has a semicolon or a brace.
         // A descriptor becomes text first, so that only what can be stored and parsed again is accepted.
         if (Base64.IsValid(text))
         {
-            text = ProtoPrinter.Print(ProtoLinker.Link(ReadDescriptor(text), [], Import), sorts: false);
+            text = memory.Borrow(() => ProtoPrinter.Print(
+                ProtoLinker.Link(ReadDescriptor(text, memory), [], Import, memory), sorts: false, memory));
         }
 
-        _file = ProtoParser.Parse(text, Import);
-        Canonical = ProtoPrinter.Print(_file, sorts: false);
-        Normalized = ProtoPrinter.Print(_file, sorts: true);
+        _file = ProtoParser.Parse(text, Import, memory);
+        Canonical = ProtoPrinter.Print(_file, sorts: false, memory);
+        Normalized = ProtoPrinter.Print(_file, sorts: true, memory);
 
         ProtoFile? Import(string path) => references.GetValueOrDefault(path)?._file ?? WellKnownFiles.Find(path);
     }
@@ -30,19 +31,19 @@ internal sealed class ProtoSchema : IParsedSchema
 
     public string Serialize() => _file.Proto.ToByteString().ToBase64();
 
-    public IReadOnlyList<string> ProblemsReading(IParsedSchema writer) =>
-        new ProtoComparison(_file, ((ProtoSchema)writer)._file).Run();
+    public IReadOnlyList<string> ProblemsReading(IParsedSchema writer, SchemaMemory memory) =>
+        new ProtoComparison(_file, ((ProtoSchema)writer)._file, memory).Run();
 
     public string Decode(ReadOnlyMemory<byte> data) => ProtoDecoder.Decode(_file, data);
 
-    private static FileDescriptorProto ReadDescriptor(string text)
+    private static FileDescriptorProto ReadDescriptor(string text, SchemaMemory memory)
     {
         try
         {
             byte[] bytes = Convert.FromBase64String(text);
 
             // Two bytes can become a large object, so the reader that has a budget goes first.
-            var budget = new Budget("descriptor");
+            var budget = new Budget("descriptor", memory);
             ProtoValues values = ProtoValues.Read(
                 WellKnownFiles.Descriptors, WellKnownFiles.Message("FileDescriptorProto"), new(bytes), budget);
             return values.Fields.Count > 0
