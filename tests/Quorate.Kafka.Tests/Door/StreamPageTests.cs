@@ -83,6 +83,9 @@ public sealed class StreamPageTests : IAsyncLifetime
         Assert.Equal(
             [("Avro schema 2", false), ("Avro schema 2", true), (null, false)],
             found.AsArray().Select(static one => ((string?)one!["valueSchema"], one["valueProblem"] is not null)));
+        JsonNode filtered = await AskAsync(MessageSearch.ReadAsync, """{"topic":"orders","filter":"paid"}""");
+        Assert.Equal(0, (int)Assert.Single(filtered["messages"]!.AsArray())!["offset"]!);
+        Assert.True((bool)filtered["hasUndecoded"]!);
     }
 
     [Theory]

@@ -1,22 +1,43 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Core;
+using Quorate.Kafka.Machine.Partitions;
+using Quorate.Kafka.Machine.Records;
 
 namespace Quorate.Kafka.Door.Dashboard;
 
 /// <summary>Filters encoded records and turns them into JSON of a bounded size.</summary>
 /// <param name="filter">Text that the key, the value or a header must contain, in any case. Null matches all.</param>
 /// <param name="maxValueBytes">Longer values are cut. Keys and headers get a part of this size.</param>
-internal sealed class MessageFormat(string? filter, int maxValueBytes)
+/// <param name="decoder">Lets the filter also find the text that the page shows of a record with a schema.</param>
+internal sealed class MessageFormat(string? filter, int maxValueBytes, RecordDecoder? decoder)
 {
     private const int MaxHeaders = 32;
+
+    /// <summary>Loads the schemas that <see cref="Matches"/> needs for the records of a batch.</summary>
+    public Task PrepareAsync(BatchHeader header, ReadOnlySpan<byte> records)
+    {
+        if (filter is null || decoder is null) { return Task.CompletedTask; }
+        HashSet<int> ids = [];
+        for (var walk = new RecordWalk(header, records); walk.Next();)
+        {
+            ByteReader reader = OpenAtKey(walk.Record);
+            for (int i = 0; i < 2; i++)
+            {
+                _ = TryRead(ref reader, out ReadOnlySpan<byte> field);
+                if (RecordDecoder.IdOf(field) is { } id) { ids.Add(id); }
+            }
+        }
+
+        return decoder.PrepareAsync(ids);
+    }
 
     /// <summary>True if the record passes the filter.</summary>
     public bool Matches(ReadOnlySpan<byte> record)
     {
         if (filter is null) { return true; }
         ByteReader reader = OpenAtKey(record);
-        if (Contains(ref reader, filter) || Contains(ref reader, filter)) { return true; }
+        if (Contains(ref reader, filter, decoder) || Contains(ref reader, filter, decoder)) { return true; }
         reader.VarInt(); // The number of headers. Their names and values fill the rest.
         while (reader.Remaining > 0)
         {
@@ -63,9 +84,10 @@ internal sealed class MessageFormat(string? filter, int maxValueBytes)
         return length >= 0;
     }
 
-    private static bool Contains(ref ByteReader reader, string text) =>
+    private static bool Contains(ref ByteReader reader, string text, RecordDecoder? decoder = null) =>
         TryRead(ref reader, out ReadOnlySpan<byte> field)
-        && Encoding.UTF8.GetString(field).Contains(text, StringComparison.OrdinalIgnoreCase);
+        && (Encoding.UTF8.GetString(field).Contains(text, StringComparison.OrdinalIgnoreCase)
+            || decoder?.TextOf(field)?.Contains(text, StringComparison.OrdinalIgnoreCase) == true);
 
     private static void Add(JsonObject to, string name, ref ByteReader reader, int maxBytes)
     {

@@ -27,14 +27,17 @@ internal static class MessageSearch
     {
         int limit = (int)(call.Question.Number("limit", min: 1, MaxLimit) ?? DefaultLimit);
         StreamPosition position = call.Question.Position() ?? StreamPosition.Latest;
-        var format = new MessageFormat(call.Question.Text("filter"), MaxPageBytes / limit);
+        using HttpClient? registry = call.ConnectToRegistry?.Invoke();
+        registry?.DefaultRequestHeaders.ConnectionClose = false;
+        using RecordDecoder? decoder = registry is null ? null : new(call, registry, MaxPageBytes / limit);
+        var format = new MessageFormat(call.Question.Text("filter"), MaxPageBytes / limit, decoder);
         List<PartitionScan> scans = await PlanAsync(call, position, format).ConfigureAwait(false);
         List<FoundMessage> page;
         await Searches.WaitAsync(call.Stop).ConfigureAwait(false);
         try
         {
             page = await SearchAsync(scans, limit, position == StreamPosition.Latest).ConfigureAwait(false);
-            await DecodeAsync(call, page, MaxPageBytes / limit).ConfigureAwait(false);
+            if (decoder is not null) { await DecodeAsync(decoder, page).ConfigureAwait(false); }
         }
         finally
         {
@@ -47,6 +50,7 @@ internal static class MessageSearch
             ["scanned"] = scans.Sum(static scan => scan.Scanned),
             ["skipped"] = scans.Sum(static scan => scan.Skipped),
         };
+        if (decoder is { HasFailed: true }) { answer["hasUndecoded"] = true; }
         JsonNode[] left = [.. scans.Where(static scan => scan.From < scan.Until).Select(RangeOf)];
         if (left.Length > 0) { answer["next"] = new JsonArray(left); }
         if (scans.Find(static scan => scan.HiddenFrom is not null) is { HiddenFrom: { } offset } blocked)
@@ -62,12 +66,8 @@ internal static class MessageSearch
         return DashboardAnswer.Json(answer);
     }
 
-    private static async Task DecodeAsync(StreamCall call, List<FoundMessage> page, int maxBytes)
+    private static async Task DecodeAsync(RecordDecoder decoder, List<FoundMessage> page)
     {
-        using HttpClient? registry = call.ConnectToRegistry?.Invoke();
-        if (registry is null) { return; }
-        registry.DefaultRequestHeaders.ConnectionClose = false;
-        using var decoder = new RecordDecoder(call, registry, maxBytes);
         foreach (FoundMessage message in page)
         {
             await decoder.DecodeAsync(message.Json, "key").ConfigureAwait(false);

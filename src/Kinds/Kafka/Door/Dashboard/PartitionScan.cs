@@ -113,18 +113,18 @@ internal sealed class PartitionScan(StreamCall call, StreamPartition partition, 
 
         // The bytes are released before the next fetch, whose response may have to wait for the same budget.
         call.Memory.Add(fetched.Bytes);
-        try { return SearchBatches(fetched, offset, matches, limit); }
+        try { return await SearchBatchesAsync(fetched, offset, matches, limit).ConfigureAwait(false); }
         finally { call.Memory.Add(-fetched.Bytes); }
     }
 
-    private long SearchBatches(Fetched fetched, long offset, List<FoundMessage> matches, int limit)
+    private async Task<long> SearchBatchesAsync(Fetched fetched, long offset, List<FoundMessage> matches, int limit)
     {
         long start = Bytes;
         Bytes += fetched.Bytes;
         foreach ((BatchHeader header, ReadOnlyMemory<byte> batch) in fetched.Batches)
         {
             if (header.FirstOffset >= Until) { break; }
-            Search(header, batch[BatchHeader.Bytes..], offset, matches, limit);
+            await SearchAsync(header, batch[BatchHeader.Bytes..], offset, matches, limit).ConfigureAwait(false);
             if (!isBackward && matches.Count == limit) { return matches[^1].Offset + 1; }
 
             // Compressed batches can expand a thousandfold.
@@ -135,7 +135,7 @@ internal sealed class PartitionScan(StreamCall call, StreamPartition partition, 
         return fetched.Next > offset ? fetched.Next : Until;
     }
 
-    private void Search(
+    private async Task SearchAsync(
         BatchHeader header, ReadOnlyMemory<byte> records, long from, List<FoundMessage> matches, int limit)
     {
         int unpackedBytes = 0;
@@ -150,7 +150,11 @@ internal sealed class PartitionScan(StreamCall call, StreamPartition partition, 
         }
 
         call.Memory.Add(unpackedBytes);
-        try { SearchRecords(header, records.Span, from, matches, limit); }
+        try
+        {
+            await format.PrepareAsync(header, records.Span).ConfigureAwait(false);
+            SearchRecords(header, records.Span, from, matches, limit);
+        }
         finally { call.Memory.Add(-unpackedBytes); }
     }
 

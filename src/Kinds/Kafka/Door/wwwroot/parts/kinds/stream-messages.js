@@ -25,7 +25,7 @@ export function Messages({ topic, numbers, query, stream }) {
   const search = { position, offset, time, partition, filter };
   const searchId = JSON.stringify(search);
   const [draft, setDraft] = useState(search);
-  const [found, setFound] = useState(null); // { messages, scanned, skipped, hidden, next }
+  const [found, setFound] = useState(null); // { messages, scanned, skipped, hidden, hasUndecoded, next }
   const [status, setStatus] = useState({ isBusy: true });
   const [opened, setOpened] = useState("");
   const asked = useRef(0);
@@ -41,7 +41,7 @@ export function Messages({ topic, numbers, query, stream }) {
       setFound({
         messages: [...(before?.messages ?? []), ...page.messages].slice(-MaxRows), next: page.next,
         scanned: (before?.scanned ?? 0) + page.scanned, skipped: (before?.skipped ?? 0) + page.skipped,
-        hidden: page.hidden ?? before?.hidden,
+        hidden: page.hidden ?? before?.hidden, hasUndecoded: page.hasUndecoded ?? before?.hasUndecoded,
       });
       setStatus({});
     } catch (error) {
@@ -92,6 +92,8 @@ export function Messages({ topic, numbers, query, stream }) {
     </form>
     ${status.problem && html`<p class="bad" role="alert">${visible(status.problem)}</p>`}
     ${found?.hidden && html`<p class="warn">${noteOf(found.hidden)}</p>`}
+    ${found?.hasUndecoded
+      && html`<p class="warn">Some messages could not be decoded, so the filter searched only their bytes.</p>`}
     ${found?.skipped > 0 && html`<p class="warn">${count(found.skipped)} messages were skipped, because their batches
       ${" "}decompress to more than 16 MiB. Read them with quorate stream consume.</p>`}
     ${found?.messages.length > 0 && html`<${Table} label=${`Messages of ${topic}`} rows=${found.messages} keyOf=${idOf}
