@@ -85,7 +85,7 @@ public abstract partial record KvCommand
         MemberSetMode = 86,
 
         // For the cluster group alone; ScheduleBook and SeedBook read them.
-        SeedProgress = 119,
+        SeedProgress = 116,
         BackupSchedule = 110,
         Reset = 117,
     }
