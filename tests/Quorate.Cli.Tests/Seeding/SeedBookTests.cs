@@ -1,6 +1,7 @@
 using Quorate.Core;
 using Quorate.Fixtures;
 using Quorate.StateMachines.Cluster;
+using Quorate.StateMachines.Transactions;
 using Xunit;
 
 namespace Quorate.Cli.Tests.Seeding;
@@ -8,6 +9,10 @@ namespace Quorate.Cli.Tests.Seeding;
 /// <summary>The cluster's record of applied steps.</summary>
 public sealed class SeedBookTests
 {
+    [Fact]
+    public void Its_command_does_not_have_the_code_of_a_transaction() =>
+        Assert.False(TransactionCommand.Is(SeedBook.Command(new(1), []).Span));
+
     [Fact]
     public void Only_the_holder_of_the_lease_records_steps_until_it_expires_or_is_released()
     {
