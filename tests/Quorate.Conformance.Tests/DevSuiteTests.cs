@@ -46,6 +46,14 @@ public sealed class DevSuiteTests : IDisposable
     }
 
     [Fact]
+    public void The_command_reaches_the_cluster_without_the_proxy()
+    {
+        const string Script = "curl -sf $QUORATE_ENDPOINTS/readyz && printf $NO_PROXY";
+        string[] command = ["http_proxy=unusable://", "no_proxy=own", Binary, "dev", "--", "sh", "-c", Script];
+        Assert.EndsWith("own,127.0.0.1", Tool.Run("/usr/bin/env", command).Succeeded(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void The_command_gets_a_signal_and_can_still_use_the_cluster()
     {
         const string Script = "trap 'curl -sf $QUORATE_ENDPOINTS/readyz && exit 7; exit 1' TERM; echo started; "

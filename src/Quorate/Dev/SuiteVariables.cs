@@ -28,6 +28,16 @@ internal sealed class SuiteVariables
         Set(Platform.IsWindows ? "NUL" : "/dev/null", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE");
         Set("true", "AWS_EC2_METADATA_DISABLED");
 
+        // Most HTTP clients would send even local requests to a proxy.
+        if (Own("http_proxy", "HTTP_PROXY", "https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY") is not null
+            && Own("no_proxy", "NO_PROXY") is not "*" and var direct)
+        {
+            Set($"{direct},{new Uri(UrlOf(first.Aws)).IdnHost}".TrimStart(','), "no_proxy", "NO_PROXY");
+        }
+
+        static string? Own(params string[] names) => names.Select(Environment.GetEnvironmentVariable)
+            .FirstOrDefault(static value => !string.IsNullOrEmpty(value));
+
         string UrlOf(int port) => $"http://{addresses.Advertised(port)}";
 
         void Set(string value, params string[] names) => Array.ForEach(names, name => _values[name] = value);
@@ -50,7 +60,9 @@ internal sealed class SuiteVariables
         IEnumerable<string> removed = SettingOptions.EnvironmentNow().Keys.Where(LeadsElsewhere)
             .Where(static name => name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter == '_'));
         return string.Concat(removed.Select(static name => $"unset {name}; "))
-            + $"export {string.Join(' ', _values.Select(static one => $"{one.Key}='{one.Value}'"))}";
+            + $"export {string.Join(' ', _values.Select(static one => $"{one.Key}={Quoted(one.Value)}"))}";
+
+        static string Quoted(string value) => $"'{value.Replace("'", @"'\''", StringComparison.Ordinal)}'";
     }
 
     // An application's own variables, such as AWS_BUCKET, stay.
