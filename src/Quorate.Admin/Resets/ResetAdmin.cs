@@ -33,15 +33,22 @@ internal sealed class ResetAdmin(
 
     private readonly INodeClient _node = served.Node;
     private Task _last = Task.CompletedTask;
+    private ResetTarget? _target;
+    private volatile bool _isConfigured;
 
-    /// <summary>Set by the server if it allows resets.</summary>
-    public ResetTarget? Target { get; set; }
+    /// <summary>Takes the server's settings. Until then, this member neither agrees to a reset nor objects.</summary>
+    /// <param name="target">Null if the server refuses resets.</param>
+    public void Configure(ResetTarget? target)
+    {
+        _target = target;
+        _isConfigured = true;
+    }
 
     public async ValueTask<RpcResult> Run(RpcCall call)
     {
         if (call.IsFromPage) { return new RpcError(GrpcStatus.PermissionDenied, "a web page cannot reset a cluster"); }
         if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
-        if (Target is not { } target) { return NotForTests; }
+        if (_target is not { } target) { return NotForTests; }
         if (_node.StartObjection is { } starting) { return new RpcError(GrpcStatus.Unavailable, starting); }
         if (_node.Level < FeatureLevel.FifthRelease)
         {
@@ -69,9 +76,18 @@ internal sealed class ResetAdmin(
     }
 
     /// <summary>Makes the present definitions the baseline of each shard that has none for this seed.</summary>
-    public async Task RecordBaselineAsync(CancellationToken stop)
+    public async Task RecordFirstBaselineAsync(CancellationToken stop)
     {
-        if (Target is not { Seed: not 0 and var seed } || _node.Level < FeatureLevel.FifthRelease) { return; }
+        if (_target is not { Seed: not 0 } || _node.Level < FeatureLevel.FifthRelease) { return; }
+        if (await HasConsentAsync(stop).ConfigureAwait(false))
+        {
+            await RecordBaselineAsync(stop).ConfigureAwait(false);
+        }
+    }
+
+    private async Task RecordBaselineAsync(CancellationToken stop)
+    {
+        if (_target is not { Seed: not 0 and var seed }) { return; }
         await CatchUpAsync(stop).ConfigureAwait(false);
         var record = new ResetCommand(Id: 0, seed);
         byte[] note = SeededKeyspace.Encode(SeededKeyspace.Of(_node.Keyspaces));
@@ -80,8 +96,8 @@ internal sealed class ResetAdmin(
     }
 
     public ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
-        Target is null
-            ? new(new ShardAnswer(RequestOutcome.Done, default))
+        !_isConfigured ? new(new ShardAnswer(RequestOutcome.NoShard, default))
+            : _target is null ? new(new ShardAnswer(RequestOutcome.Done, default))
             : ResetCalls.AnswerAsync(_node, shard, question, stop);
 
     private static RpcCall AsMember(CancellationToken stop) => new(RequireLeader: false, stop) { IsMember = true };
@@ -90,14 +106,7 @@ internal sealed class ResetAdmin(
     {
         using CancellationTokenSource limit = _node.Time.Limit(Limit, gone);
         CancellationToken stop = limit.Token;
-        await CatchUpAsync(stop).ConfigureAwait(false);
-        bool? hasConsent;
-        while ((hasConsent = await ResetCalls.HasConsentAsync(_node, stop).ConfigureAwait(false)) is null)
-        {
-            await Task.Delay(ClusterRecords.BetweenAttempts, _node.Time, stop).ConfigureAwait(false);
-        }
-
-        if (hasConsent is false) { return NotForTests; }
+        if (!await HasConsentAsync(stop).ConfigureAwait(false)) { return NotForTests; }
         var reset = new ResetCommand(served.Member.Scheduler.NextRandom() | 1, target.Seed);
         ResetCommand first = reset with { NeedsBaseline = target.StartsLocked };
         if (await SendAsync(ShardId.First, first, stop).ConfigureAwait(false) is not { } note)
@@ -203,6 +212,16 @@ internal sealed class ResetAdmin(
         }
 
         return [];
+    }
+
+    private async Task<bool> HasConsentAsync(CancellationToken stop)
+    {
+        await CatchUpAsync(stop).ConfigureAwait(false);
+        while (true)
+        {
+            if (await ResetCalls.HasConsentAsync(_node, stop).ConfigureAwait(false) is { } answer) { return answer; }
+            await Task.Delay(ClusterRecords.BetweenAttempts, _node.Time, stop).ConfigureAwait(false);
+        }
     }
 
     private async Task CatchUpAsync(CancellationToken stop)

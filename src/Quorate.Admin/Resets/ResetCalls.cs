@@ -19,25 +19,39 @@ internal static class ResetCalls
 
     // A test may have paused a member.
     private static readonly TimeSpan MaxCatchUp = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(1);
 
     private static ReadOnlySpan<byte> Prefix => [0xF0, 0xFF, 0xFF, 0xFF, 0x0F];
 
     public static bool IsQuestion(ReadOnlySpan<byte> question) => question.StartsWith(Prefix);
 
-    /// <summary>Returns whether most members allow resets; null if too few have answered.</summary>
+    /// <summary>Returns false if any member refuses resets, true if most voters allow them, or else null.</summary>
     public static async Task<bool?> HasConsentAsync(INodeClient node, CancellationToken stop)
     {
-        if (node.StatusOf(node.ClusterShard) is not { } cluster) { return null; }
-        NodeId[] others = [.. cluster.Members.Select(static one => one.Node).Where(one => one != node.Node).Distinct()];
-        int missing = (others.Length + 1) / 2;
-        await foreach (Task<ProposeResult> asking in Task.WhenEach(AskAll(node, others, Consent, stop)))
+        ShardMember[] members;
+        using (IReadView? view = (await node.ReadAsync(node.ClusterShard, ReadLevel.Local, stop)
+            .ConfigureAwait(false)).View)
         {
-            if (await asking.ConfigureAwait(false) is not { Outcome: RequestOutcome.Done } answer) { continue; }
-            if (answer.Reply.IsEmpty) { return false; }
-            if (--missing == 0) { break; }
+            if (view is null) { return null; }
+            members = [.. ShardMembers.Read(view)];
         }
 
-        return missing == 0 ? true : null;
+        NodeId[] others = [.. members.Select(static one => one.Node).Where(one => one != node.Node).Distinct()];
+        using CancellationTokenSource limit = node.Time.Limit(MaxSilence, stop);
+        Task<ProposeResult>[] questions = [.. AskAll(node, others, Consent, limit.Token)];
+        Task all = Task.WhenAll(questions);
+        await all.WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        HashSet<NodeId> agreed = [node.Node];
+        foreach ((NodeId member, Task<ProposeResult> question) in others.Zip(questions))
+        {
+            if (!question.IsCompletedSuccessfully) { continue; }
+            if (await question.ConfigureAwait(false) is not { Outcome: RequestOutcome.Done } answer) { continue; }
+            if (answer.Reply.IsEmpty) { return false; }
+            agreed.Add(member);
+        }
+
+        NodeId[] voters = [.. members.Where(static one => !one.IsLearner).Select(static one => one.Node)];
+        return 2 * voters.Count(agreed.Contains) > voters.Length ? true : null;
     }
 
     /// <summary>Proposes a command to any shard. The reply is empty if none has come.</summary>

@@ -16,13 +16,18 @@ internal static class MemberReset
     public static ResetAdmin? Enable(
         ServerSettings settings, DoorHost doors, MemberSeed? seed, ServerSurroundings surroundings)
     {
-        if (!settings.AllowReset) { return null; }
         ResetAdmin resets = AdminService.Of(doors.Doors.OfType<RpcServer>().First().ServiceOf(null)!).Resets;
+        if (!settings.AllowReset)
+        {
+            resets.Configure(target: null);
+            return null;
+        }
+
         bool startsLocked = settings.InitialRootPasswordFile.Length > 0;
         ulong id = seed is null ? Convert.ToUInt64(startsLocked) : IdOf(seed.File);
         IEnumerable<SeededKeyspace> promised = settings.KeyspaceListens.Where(static listen => listen.IsMade)
             .Select(static listen => new SeededKeyspace(listen.Keyspace, listen.MadeKind!.Machine.Id));
-        resets.Target = new([.. promised.Distinct()], id, startsLocked, ApplyAsync);
+        resets.Configure(new([.. promised.Distinct()], id, startsLocked, ApplyAsync));
         surroundings.Resettable?.Invoke(
             async stop => (await resets.Run(new(RequireLeader: false, stop))).Error?.Message);
         return resets;

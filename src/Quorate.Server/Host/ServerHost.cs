@@ -413,7 +413,7 @@ internal static class ServerHost
             }
 
             bool isNew = !gate.HadData && settings.Join.IsEmpty;
-            if (isNew && resets is not null) { await resets.RecordBaselineAsync(stop); }
+            if (isNew && resets is not null) { await resets.RecordFirstBaselineAsync(stop); }
             node.StartObjection = null;
 
             // Scripts written for etcd wait for these words.

@@ -13,24 +13,34 @@ internal sealed class SeedJournal(INodeClient node)
 {
     private static readonly TimeSpan Lease = TimeSpan.FromMilliseconds(SeedBook.LeaseMilliseconds);
 
-    /// <summary>Returns the steps that were never applied.</summary>
+    private string Author => $"by {node.Node.Value}";
+
+    /// <summary>Returns the steps that were never applied, or whose edit has been undone.</summary>
     public async Task<SeedStep[]> PendingAsync(SeedStep[] steps, CancellationToken stop)
     {
         using IReadView view = await ReadAsync(ReadLevel.Linearizable, stop);
-        return Array.FindAll(steps, step => !SeedBook.Contains(view, IdOf(step)));
+        return Array.FindAll(steps, step => !IsApplied(view, step));
     }
 
     /// <summary>True if all steps were applied.</summary>
     public async Task<bool> HasAllAsync(IEnumerable<SeedStep> steps, CancellationToken stop)
     {
         using IReadView view = await ReadAsync(ReadLevel.Linearizable, stop);
-        return steps.All(step => SeedBook.Contains(view, IdOf(step)));
+        return steps.All(step => IsApplied(view, step));
     }
 
     /// <summary>Records steps, and renews the lease.</summary>
     public async Task RecordAsync(SeedStep[] steps, CancellationToken stop)
     {
-        if (!await TryAsync(steps, releases: false, stop)) { throw Unavailable("this member has lost its turn"); }
+        List<byte[]> ids = [.. steps.Select(static step => IdOf(step, step.Settings))];
+        foreach (SeedStep step in steps.Where(static one => one.Update is not null))
+        {
+            using IReadView view = await ReadAsync(ReadLevel.Local, stop);
+            int edit = LastEdit(view, step) + 1;
+            ids.AddRange(IdOf(step, edit, ""), IdOf(step, edit, Author), IdOf(step, edit, $"to {step.Settings}"));
+        }
+
+        if (!await TryAsync(ids, releases: false, stop)) { throw Unavailable("this member has lost its turn"); }
     }
 
     /// <summary>Waits for the lease, and keeps it during some work, which is cancelled before it can expire.</summary>
@@ -67,8 +77,24 @@ internal sealed class SeedJournal(INodeClient node)
     private static SeedException Unavailable(string reason) => new(reason) { IsTransient = true };
 
     // Clusters store these ids. If one changed, the next start would bring back what has been deleted.
-    private static byte[] IdOf(SeedStep step) => SHA256.HashData(Encoding.UTF8.GetBytes(
-        $"{step.Keyspace}\0{step.Type}\0{step.Scope}\0{step.Name}\0{step.Settings}"))[..SeedBook.IdBytes];
+    private static byte[] IdOf(SeedStep step, string detail) => SHA256.HashData(Encoding.UTF8.GetBytes(
+        $"{step.Keyspace}\0{step.Type}\0{step.Scope}\0{step.Name}\0{detail}"))[..SeedBook.IdBytes];
+
+    private static byte[] IdOf(SeedStep step, int edit, string fact) => IdOf(step, $"\0{edit} {fact}");
+
+    private static int LastEdit(IReadView view, SeedStep step)
+    {
+        int edit = 0;
+        while (step.Update is not null && SeedBook.Contains(view, IdOf(step, edit + 1, ""))) { edit++; }
+        return edit;
+    }
+
+    // Only the author of the last edit can undo it. Another member with earlier settings may have an outdated file.
+    private bool IsApplied(IReadView view, SeedStep step) => SeedBook.Contains(
+        view,
+        LastEdit(view, step) is > 0 and int edit && SeedBook.Contains(view, IdOf(step, edit, Author))
+            ? IdOf(step, edit, $"to {step.Settings}")
+            : IdOf(step, step.Settings));
 
     // It returns after a second at most, because only a command finds out that a lease has expired.
     private async Task AwaitReleaseAsync(CancellationToken stop)
@@ -81,8 +107,8 @@ internal sealed class SeedJournal(INodeClient node)
         }
     }
 
-    private async Task<bool> TryAsync(SeedStep[] steps, bool releases, CancellationToken stop) =>
-        await node.ProposeAsync(ShardId.Cluster, SeedBook.Command(node.Node, steps.Select(IdOf), releases), stop)
+    private async Task<bool> TryAsync(List<byte[]> ids, bool releases, CancellationToken stop) =>
+        await node.ProposeAsync(ShardId.Cluster, SeedBook.Command(node.Node, ids, releases), stop)
             is { Outcome: RequestOutcome.Done, Reply.Span: [1] };
 
     private async Task<IReadView> ReadAsync(ReadLevel level, CancellationToken stop) =>

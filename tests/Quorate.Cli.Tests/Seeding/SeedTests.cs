@@ -104,6 +104,58 @@ public sealed class SeedTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Apply_does_not_end_versioning()
+    {
+        await File.WriteAllTextAsync(_file, "s3: {buckets: [{name: abc, versioning: true}]}", Stop);
+        await Start("a", (SettingKeys.Seed, _file)).ReadyAsync();
+        Edit(("true", "false"));
+        Assert.Contains("could delete data", await ApplyAsync(ExitCode.Precondition), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_restart_takes_back_an_edit_but_an_outdated_file_does_not()
+    {
+        await File.WriteAllTextAsync(_file, "roles: [{name: r, grants: [{keyspace: redis, rights: read}]}]", Stop);
+        string old = _servers.DirectoryOf("old.yaml");
+        File.Copy(_file, old);
+        HostedServer[] members = await Task.WhenAll(StartAsync(0), StartAsync(1));
+        Edit(("read", "'read,write'"));
+        await RestartAsync(0);
+        await RestartAsync(1);
+        Edit(("'read,write'", "read"));
+        await RestartAsync(0);
+
+        async Task RestartAsync(int member)
+        {
+            await members[member].StopAsync();
+            members[member] = await StartAsync(member);
+            Assert.Equal(Unchanged, await ApplyAsync());
+        }
+
+        Task<HostedServer> StartAsync(int member) =>
+            Start(member == 0 ? "a" : "b", _servers.Founders("a", "b"), (SettingKeys.Seed, member == 0 ? _file : old))
+                .ReadyAsync();
+    }
+
+    [Fact]
+    public async Task One_member_without_the_flag_prevents_a_reset_and_keeps_nobody_from_starting()
+    {
+        await File.WriteAllTextAsync(_file, "keyspaces: [{name: r, kind: redis, shards: 3, replicas: 1}]", Stop);
+        string[] names = ["a", "b", "c"];
+        await Task.WhenAll(names.Select(name => Start(
+            name, _servers.Founders(names), (SettingKeys.Seed, _file),
+            (SettingKeys.AllowReset, name == "c" ? "false" : "true")).ReadyAsync()));
+        await RunAsync("kv put key kept");
+        for (int i = 0; i < 12; i++)
+        {
+            _access[^1] = _servers.ClientUrl(names[i % 3]);
+            Assert.Contains("--allow-reset", await RunAsync("reset", ExitCode.Precondition), StringComparison.Ordinal);
+        }
+
+        Assert.Contains("kept", await RunAsync("kv get key"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task The_root_of_the_cluster_does_not_pass_for_the_root_of_a_keyspace()
     {
         await Start("a").ReadyAsync();

@@ -41,7 +41,11 @@ internal static class BucketSeed
             {
                 SeedReply reply = await SendAsync(link, SeedLink.Request(HttpMethod.Get, path)).ConfigureAwait(false);
                 string? status = reply.Element("Status");
-                return status is null && !value.Flag ? SeedState.Same : SeedState.Same.Compare("it", status, wanted);
+
+                // After a suspension, a write destroys the object's version from before the versioning.
+                return status is null && !value.Flag
+                    ? SeedState.Same
+                    : SeedState.Same.Compare("it", status, wanted, mayDelete: !value.Flag);
             },
             Create = link => value.Flag ? SetAsync(link) : Task.CompletedTask,
             Update = SetAsync,
