@@ -50,7 +50,7 @@ public partial class EtcdRpcTableTests
             KeyspaceReflection.Descriptor, PlacementReflection.Descriptor, AccessReflection.Descriptor,
             ScheduleReflection.Descriptor, RecoveryReflection.Descriptor, RestoreReflection.Descriptor,
             ExposureReflection.Descriptor, HealthReflection.Descriptor, TransactionsReflection.Descriptor,
-            SeedReflection.Descriptor,
+            SeedReflection.Descriptor, ResetReflection.Descriptor,
         ];
         MethodDescriptor? method = files.SelectMany(static file => file.Services)
             .SingleOrDefault(service => service.FullName == parts[1])?.FindMethodByName(parts[2]);

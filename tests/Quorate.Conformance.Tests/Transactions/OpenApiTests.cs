@@ -82,6 +82,7 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
         "DynamoDbCondition", "dynamodb", "'if':[{'TableName':'ttt','Key':{},'ConditionExpression':'x','zz':1}]")]
     [InlineData("QueueOperation", "amqp", "'then':[['zz']]")]
     [InlineData("PublishOptions", "amqp", "'then':[['publish','','q','v',{'zz':1}]]")]
+    [InlineData("TopicOptions", "amqp", "'then':[['publishToTopic','t','v',{'zz':1}]]")]
     public async Task The_document_has_the_fields_and_operations_that_the_server_has(
         string schemas, string pathOrKeyspace, string json)
     {
@@ -142,6 +143,9 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
         await sqs.CreateQueueAsync("delayed", Stop);
         await sqs.CreateQueueAsync(
             new Amazon.SQS.Model.CreateQueueRequest("f.fifo") { Attributes = new() { ["FifoQueue"] = "true" } }, Stop);
+        await SnsForms.SendAsync(
+            server.QueuePort,
+            ["Action=CreateTopic&Name=t.fifo&Attributes.entry.1.key=FifoTopic&Attributes.entry.1.value=true"]);
         using var tables = new AmazonDynamoDBClient(
             new BasicAWSCredentials(SignedCluster.KeyId, SignedCluster.Secret),
             new AmazonDynamoDBConfig { ServiceURL = $"http://127.0.0.1:{server.DynamoDbPort}" });
@@ -173,6 +177,7 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
                   'contentType':'text/plain','contentEncoding':'utf-8','messageId':'m','type':'t','correlationId':'c',
                   'replyTo':'q','expiration':3600000}],
                 ['publish','','q','b'],['publish','','r','c'],['publish','','delayed','d',{'delaySeconds':1}],
+                ['publishToTopic','t.fifo','m',{'subject':'s','attributes':{'n':1},'group':'g','deduplicationId':'m'}],
                 ['publish','','f.fifo','e',{'group':'g','deduplicationId':'e'}]]}]}
             """.Replace("LOGIN", Login, StringComparison.Ordinal).Replace("NAMES", Names, StringComparison.Ordinal);
         await SendAsync(200, Commit, first);
