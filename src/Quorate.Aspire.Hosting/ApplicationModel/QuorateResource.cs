@@ -49,14 +49,20 @@ public sealed class QuorateResource : Resource, IResourceWithConnectionString
     /// <summary>Deletes all data of a started cluster, and applies its seed again. Clients stay connected.</summary>
     /// <param name="rootPassword">The password of the user root, if authentication is enabled.</param>
     /// <param name="cancellationToken">Cancels the reset.</param>
-    /// <exception cref="HttpRequestException">No member is ready, or the reset has failed.</exception>
+    /// <exception cref="HttpRequestException">No member is ready within 30 s, or the reset has failed.</exception>
     public async Task ResetAsync(string? rootPassword = null, CancellationToken cancellationToken = default)
     {
-        foreach (QuorateMemberResource member in Members)
+        // Aspire still reports the earlier health of a member that has just been restarted.
+        for (long until = Environment.TickCount64 + 30_000; Environment.TickCount64 < until;)
         {
-            if (!await member.IsReadyAsync(cancellationToken).ConfigureAwait(false)) { continue; }
-            await member.ResetAsync(rootPassword, cancellationToken).ConfigureAwait(false);
-            return;
+            foreach (QuorateMemberResource member in Members)
+            {
+                if (!await member.IsReadyAsync(cancellationToken).ConfigureAwait(false)) { continue; }
+                await member.ResetAsync(rootPassword, cancellationToken).ConfigureAwait(false);
+                return;
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(100), cancellationToken).ConfigureAwait(false);
         }
 
         throw new HttpRequestException($"No member of '{Name}' is ready. Start its stopped members, and try again.");
