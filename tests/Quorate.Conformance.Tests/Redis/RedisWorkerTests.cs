@@ -45,6 +45,10 @@ public sealed class RedisWorkerTests
             TestContext.Current.TestOutputHelper!.WriteLine($"The member took {server.PeakResidentBytes >> 20} MiB.");
             Assert.InRange(server.PeakResidentBytes >> 20, 0, 512);
         }
+        catch (IOException e)
+        {
+            throw new IOException($"A connection has failed. The member runs: {server.IsRunning}\n{server.Log}", e);
+        }
         finally
         {
             workers.ForEach(static worker => worker.Dispose());
@@ -88,6 +92,10 @@ public sealed class RedisWorkerTests
             clients.ForEach(client => Assert.Equal(Depth, pipeline.Count(_ => client.Read() == "OK")));
             TestContext.Current.TestOutputHelper!.WriteLine($"The member took {server.PeakResidentBytes >> 20} MiB.");
             Assert.InRange(server.PeakResidentBytes >> 20, 0, 512);
+        }
+        catch (IOException e)
+        {
+            throw new IOException($"A connection has failed. The member runs: {server.IsRunning}\n{server.Log}", e);
         }
         finally
         {

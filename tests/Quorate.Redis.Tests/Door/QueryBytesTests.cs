@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using Quorate.Doors.Audit;
 using Quorate.Fixtures;
 using Quorate.Node;
+using Quorate.Node.Logging;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
@@ -70,6 +72,26 @@ public sealed class QueryBytesTests
 
         string[] sent = [.. node.Answered.Where(static call => call.Request.Door == "redis").SelectMany(Describe)];
         Assert.Equal(expected, sent);
+    }
+
+    [Fact]
+    public async Task An_audited_script_keeps_its_bytes()
+    {
+        var all = new SpreadNode(2);
+        var node = new PartNode(all, KeyspaceOn(all)) { Away = { new(3) } };
+        await using var audit = new AuditLog(static (_, _) => { }, member: 1, NoLog.Instance, new SteppedScheduler());
+        var door = new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id) { Audit = audit };
+        var client = new RespClient(door);
+
+        await client.Do("EVAL return(1) 1 a");
+
+        string[] sent = [.. node.Answered.Where(static call => call.Request.Door == "redis").SelectMany(Describe)];
+        Assert.Equal(
+            [
+                "once 2906636C69656E7420B08081808080808080808001FF7F0004044556414C0972657475726E28312901310161",
+                "Done 003A310D0A",
+            ],
+            sent);
     }
 
     [Fact]
