@@ -20,6 +20,7 @@ internal sealed class InputWindow(long limit, TimeProvider clock)
     private const int ShortBytes = 4096;
     private const int Growth = 4; // A door may count this much for each byte, once it has parsed the requests.
     private const int LongLine = 64;
+    private const int MinCrowd = 2048;
     private const int MaxRunBytes = 64 * 1024;
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
@@ -53,9 +54,12 @@ internal sealed class InputWindow(long limit, TimeProvider clock)
     // The heap has room for all that a few connections can hold.
     private bool IsCounting => Connections > 2 * limit / RequestMemory.SmallBytes;
 
-    private bool IsFull => Total >= limit || Waiting > 0;
+    // Idle connections take 12 KiB each. Once they fill a sixth of the heap, it has less room for their input.
+    private long Limit => Connections > Math.Max(MinCrowd, limit / 400) ? limit / 4 : limit;
 
-    private bool IsOverfull => _total >= limit + (limit / 2);
+    private bool IsFull => Total >= Limit || Waiting > 0;
+
+    private bool IsOverfull => _total >= Limit * 3 / 2;
 
     /// <summary>Adds a connection.</summary>
     /// <param name="keyspace">The keyspace of its port.</param>
@@ -95,9 +99,9 @@ internal sealed class InputWindow(long limit, TimeProvider clock)
         for (int i = 0; _waiting > 0 && i < _lines.Count; i++)
         {
             Line line = _lines[i];
-            long reserve = limit / Math.Max(16, 2 * _lines.Count);
-            bool isStuck = _total >= 2 * limit && line.Turns.Count > LongLine && line.Held >= reserve;
-            bool hasRoom = _total < limit || line.Recent < (isStuck ? 1 : reserve);
+            long reserve = Limit / Math.Max(16, 2 * _lines.Count);
+            bool isStuck = _total >= 2 * Limit && line.Turns.Count > LongLine && line.Held >= reserve;
+            bool hasRoom = _total < Limit || line.Recent < (isStuck ? 1 : reserve);
             if (!hasRoom || line.Turns.First is not { Value: var next }) { continue; }
             next.Admit();
             _lines.RemoveAt(i--);

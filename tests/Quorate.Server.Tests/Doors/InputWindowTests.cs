@@ -32,6 +32,13 @@ public sealed class InputWindowTests
         Assert.Equal((0L, 0), (_window.Total, _window.Waiting));
     }
 
+    [Fact]
+    public void Thousands_of_connections_get_a_smaller_window()
+    {
+        for (int i = 0; i < 3000; i++) { _window.Open("a", Step, static () => { }); }
+        Assert.InRange(Flood(10 * Step).Sum(static one => one.Held), 1, Limit / 2);
+    }
+
     [Theory]
     [InlineData("a", 100)]
     [InlineData("a", 3000)]
