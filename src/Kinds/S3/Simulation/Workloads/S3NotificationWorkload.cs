@@ -66,6 +66,9 @@ internal sealed record S3NotificationWorkload : SimWorkload
         cluster.S3Of(index).Settle();
         cluster.RunUntil(_ => IsSent(), TimeSpan.FromMinutes(1));
 
+        // The last events may have left a commit record, whose review would change the settled state.
+        cluster.Transactions?.Drain(TimeSpan.FromMinutes(1));
+
         bool IsSent()
         {
             using IReadView? view = cluster.LeaderOf(index)?.Core!.OpenLocalView(index);
