@@ -15,6 +15,7 @@ public sealed class BackupScheduleTests
     private const string Root = "root:of-cluster";
 
     [Fact]
+    [ExpectsErrors("backup-failed")]
     public async Task Scheduled_backups_survive_a_killed_member_are_pruned_and_restore_a_cluster()
     {
         using RealMinio minio = await RealMinio.StartAsync();

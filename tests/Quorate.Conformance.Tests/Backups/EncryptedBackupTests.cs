@@ -140,6 +140,7 @@ public sealed class EncryptedBackupTests : IDisposable
     }
 
     [Fact]
+    [ExpectsErrors("backup-failed")]
     public async Task A_schedule_to_S3_is_encrypted_and_stays_so_on_a_member_without_a_key()
     {
         using RealMinio minio = await RealMinio.StartAsync();
