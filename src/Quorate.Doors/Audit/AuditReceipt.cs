@@ -5,7 +5,7 @@ namespace Quorate.Doors.Audit;
 /// <param name="clock">Limits the wait.</param>
 internal readonly struct AuditReceipt(Task<bool>? stored, TimeProvider? clock)
 {
-    /// <summary>What a client is told in place of a success, if its protocol can say it.</summary>
+    /// <summary>The error that replaces a success, in protocols that can return one.</summary>
     public const string Failure = "The request has run, but the member cannot write its audit log, and so confirms no "
         + "audited change. See the event audit-log-failed in its log.";
 
