@@ -33,7 +33,7 @@ public static class DoorThread
     [ThreadStatic]
     private static bool _runsLoop;
 
-    private const int MaxInlineBytes = 16 * 1024;
+    private const int MaxInlineBytes = 128 * 1024;
     private const int MostTurns = 16; // That one call of DoOwed runs: clients who ask again and again do not hold the thread for ever.
 
     /// <summary>

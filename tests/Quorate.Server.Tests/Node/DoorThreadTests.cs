@@ -121,13 +121,35 @@ public sealed class DoorThreadTests
             DoorThread.Lend(static () => { });
             Eventually.True(() =>
             {
-                Task<ProposeResult> first = Begin(node, $"a {new string('x', 10_000)}");
+                Task<ProposeResult> first = Begin(node, $"a {new string('x', 80_000)}");
                 bool wasOwing = DoorThread.IsOwing;
-                Task<ProposeResult> second = Begin(node, $"b {new string('x', 10_000)}");
+                Task<ProposeResult> second = Begin(node, $"b {new string('x', 80_000)}");
                 bool hasLeft = wasOwing && !DoorThread.IsOwing;
                 DoorThread.DoOwed();
                 Assert.All([first, second], static one => Assert.Equal(RequestOutcome.Done, Nodes.Result(one).Outcome));
                 return hasLeft;
+            });
+        });
+    }
+
+    [Fact]
+    public void A_lent_thread_writes_64_values_of_1_KiB_with_one_fsync()
+    {
+        using var nodes = new Nodes(1);
+        NodeRuntime node = nodes.Start(1);
+        nodes.Set(1, "a", "1");
+        string value = new('x', 1024);
+        OnThreads(1, _ =>
+        {
+            DoorThread.Lend(static () => { });
+            Eventually.True(() =>
+            {
+                long before = node.Counters().Syncs.Count;
+                Task<ProposeResult>[] writes = [.. Enumerable.Range(0, 64).Select(i => Begin(node, $"k{i} {value}"))];
+                bool haveWaited = DoorThread.IsOwing && node.Counters().InboxRequests == writes.Length;
+                DoorThread.DoOwed();
+                Assert.All(writes, static one => Assert.Equal(RequestOutcome.Done, Nodes.Result(one).Outcome));
+                return haveWaited && node.Counters().Syncs.Count == before + 1;
             });
         });
     }
