@@ -35,6 +35,17 @@ public sealed record GroupSplit(ShardId Parent, KeyspaceGroup Child, ImmutableAr
 /// <summary>What a machine does whose state can be split between two slots.</summary>
 public interface ISplitMachine
 {
+    /// <summary>
+    /// Roughly how much of an unsharded state lies in its slots. At 100, where it stays, the machine can be split as if
+    /// it had all slots. That split makes it a sharded one.
+    /// </summary>
+    int ConvertedPercent => 100;
+
+    /// <summary>Moves a bounded number of rows into their slots. The machine still serves as an unsharded one.</summary>
+    void ConvertRows(in CommittedCommand command, IStoreWriter store)
+    {
+    }
+
     /// <summary>Where the rows of a slot begin; of the one behind the last: where those of all slots end.</summary>
     /// <remarks>It is a prefix that all slots share, and then the slot as two bytes, big-endian.</remarks>
     ReadOnlyMemory<byte> RowsOf(int slot);

@@ -69,6 +69,9 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// <summary>When it splits its shards by itself, if it is sharded. Default: never.</summary>
     public SplitPolicy AutoSplit { get; init; }
 
+    /// <summary>The number of shards to which it is growing at an operator's request; 0 if it is not.</summary>
+    public int WantedShards { get; init; }
+
     /// <summary>The split that is under way; null if none is.</summary>
     public GroupSplit? Splitting => Splits is [.., { Stage: not SplitStage.Done } last] ? last : null;
 

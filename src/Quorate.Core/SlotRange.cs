@@ -8,6 +8,9 @@ public readonly record struct SlotRange(int First, int Last)
     /// <summary>How many slots there are: Redis' clients count on it.</summary>
     public const int Count = 16384;
 
+    /// <summary>The lowest slot at which a shard can be split, because slot 0 alone means an unsharded one.</summary>
+    public const int LowestSplit = 2;
+
     /// <summary>One of so many parts of about the same size.</summary>
     public static SlotRange Part(int part, int parts) => new(part * Count / parts, ((part + 1) * Count / parts) - 1);
 

@@ -8,6 +8,12 @@ public interface ISlotLayout
     /// <summary>The first row behind all rows that belong to a slot. Those are sorted by their slots.</summary>
     ReadOnlySpan<byte> EndOfSlots { get; }
 
+    /// <summary>False if the first shard of a sharded keyspace has only metadata.</summary>
+    bool FirstShardHasData => true;
+
+    /// <summary>True if an unsharded keyspace must rewrite its rows before its first split.</summary>
+    bool RewritesRows => true;
+
     /// <summary>The slot that a row belongs to; null if it belongs to none.</summary>
     int? SlotOf(ReadOnlySpan<byte> row);
 

@@ -172,6 +172,11 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public (ReadOnlyMemory<byte> Lower, ReadOnlyMemory<byte> Upper) ClusterRecords => ((IClusterMachine)machine).ClusterRecords;
 
+        public int ConvertedPercent => ((ISplitMachine)machine).ConvertedPercent;
+
+        public void ConvertRows(in CommittedCommand command, IStoreWriter store) =>
+            ((ISplitMachine)machine).ConvertRows(command, store);
+
         public ReadOnlyMemory<byte> RowsOf(int slot) => ((ISplitMachine)machine).RowsOf(slot);
 
         public void PrepareSplit(int slot, in CommittedCommand command, IStoreWriter store) => ((ISplitMachine)machine).PrepareSplit(slot, command, store);
