@@ -29,6 +29,8 @@ internal static class AdminRpcs
             static (s, r, c) => s.Sites.Change(r, c)),
         Unary("/keyspacepb.Keyspaces/Split", "/v3/keyspace/split", RpcAccess.Root, ShardSplitRequest.Parser,
             static (s, r, c) => s.Shards.Split(r, c)),
+        Unary("/keyspacepb.Keyspaces/Grow", "/v3/keyspace/grow", RpcAccess.Root,
+            KeyspaceGrowRequest.Parser, static (s, r, c) => s.Shards.Grow(r, c)),
         Unary("/keyspacepb.Keyspaces/AutoSplit", "/v3/keyspace/autosplit", RpcAccess.Root,
             KeyspaceAutoSplitRequest.Parser, static (s, r, c) => s.Shards.SetAutoSplit(r, c)),
         Unary("/restorepb.Restores/Begin", "/v3/restore/begin", RpcAccess.Root, RestoreBeginRequest.Parser,

@@ -21,6 +21,22 @@ public enum SplitStage : byte
     Refused = 4,
 }
 
+/// <summary>What the leader of a growing keyspace's first shard asks of the map. The numbers are logged.</summary>
+public enum GrowthStep : byte
+{
+    /// <summary>Record the <see cref="Keyspace.ConvertedPercent"/>.</summary>
+    Progress = 0,
+
+    /// <summary>Begin the next split, or end the growth if there are enough shards.</summary>
+    Advance = 1,
+
+    /// <summary>Place the first shard on all members, because it has dropped the rows of the others.</summary>
+    PlaceEverywhere = 2,
+
+    /// <summary>End the growth, because the state cannot be split.</summary>
+    Abandon = 3,
+}
+
 /// <summary>A group of a spread keyspace gives the upper part of its slots to a new one. All of this is fixed when it begins, and never chosen again.</summary>
 /// <param name="Parent">The shard that has the slots.</param>
 /// <param name="Child">The new one, and the slots that it begins with.</param>
@@ -41,7 +57,7 @@ public interface ISplitMachine
     /// </summary>
     int ConvertedPercent => 100;
 
-    /// <summary>Moves a bounded number of rows into their slots. The machine still serves as an unsharded one.</summary>
+    /// <summary>Moves a bounded number of rows into their slots. The machine stays an unsharded one.</summary>
     void ConvertRows(in CommittedCommand command, IStoreWriter store)
     {
     }

@@ -72,6 +72,16 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// <summary>The number of shards to which it is growing at an operator's request; 0 if it is not.</summary>
     public int WantedShards { get; init; }
 
+    /// <summary>The last reported <see cref="ISplitMachine.ConvertedPercent"/>, while it is growing.</summary>
+    public int ConvertedPercent { get; init; }
+
+    /// <summary>How many members recoveries had given up before its conversion; otherwise 0.</summary>
+    public int GivenUpBeforeSharding { get; init; }
+
+    /// <summary>True if it began with one shard, and has been split since.</summary>
+    public bool IsConverted =>
+        IsSpread && Groups.Length == Splits.Count(static split => split.Stage != SplitStage.Begun) + 1;
+
     /// <summary>The split that is under way; null if none is.</summary>
     public GroupSplit? Splitting => Splits is [.., { Stage: not SplitStage.Done } last] ? last : null;
 
@@ -106,7 +116,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
         shard == Shard ? FirstRole
         : VolumeOf(shard)?.Role ?? SiteOf(shard)?.Role
             ?? (Splits is [.., { Stage: SplitStage.Begun } begun] && begun.Child.Shard == shard
-                ? DataRole with { IsPlanned = true, TakesDump = false }
+                ? ShardRole.Slots with { IsPlanned = true, TakesDump = false }
                 : DataRole);
 
     /// <summary>The shards whose role meets a condition, in the order of <see cref="AllShards"/>.</summary>
@@ -159,6 +169,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// <summary>The slots that a shard had when it was made: its log begins with those.</summary>
     public SlotRange FirstSlotsOf(ShardId shard)
     {
+        if (shard == Shard && (!IsSpread || IsConverted)) { return default; }
         SlotRange slots = SplitInto(shard)?.Child.Slots ?? SlotsOf(shard);
         return Splits.FirstOrDefault(split => split.Parent == shard) is { } first ? slots with { Last = first.Child.Slots.Last } : slots;
     }
@@ -167,11 +178,13 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     public Keyspace AfterSplit()
     {
         if (Splits is not [.. var before, { Stage: SplitStage.Begun } begun]) { return this; }
-        KeyspaceGroup parent = Groups.First(group => group.Shard == begun.Parent);
-        int place = Groups.IndexOf(parent);
+        ImmutableArray<KeyspaceGroup> groups = IsSpread ? Groups : [new(Shard, SlotRange.Part(0, 1))];
+        KeyspaceGroup parent = groups.First(group => group.Shard == begun.Parent);
+        KeyspaceGroup kept = parent with { Slots = parent.Slots with { Last = begun.Child.Slots.First - 1 } };
+        int place = groups.IndexOf(parent);
         return this with
         {
-            Groups = Groups.SetItem(place, parent with { Slots = parent.Slots with { Last = begun.Child.Slots.First - 1 } }).Insert(place + 1, begun.Child),
+            Groups = groups.SetItem(place, kept).Insert(place + 1, begun.Child),
             Splits = before.Add(begun with { Stage = SplitStage.Made }),
         };
     }

@@ -334,6 +334,13 @@ public abstract record PlacementChange
     /// <param name="Slot">The first slot of the new shard.</param>
     public sealed record BeginSplit(ShardId Shard, int Slot) : PlacementChange;
 
+    /// <summary>A step towards <see cref="Keyspace.WantedShards"/>. A late or repeated one does no harm.</summary>
+    /// <param name="Keyspace">The keyspace's first shard.</param>
+    /// <param name="Step">The step.</param>
+    /// <param name="Percent">That shard's <see cref="ISplitMachine.ConvertedPercent"/>.</param>
+    /// <param name="GivenUp">How many members recoveries have given up.</param>
+    public sealed record Growth(ShardId Keyspace, GrowthStep Step, int Percent, int GivenUp) : PlacementChange;
+
     /// <summary>A group tells how far its split has come.</summary>
     /// <param name="Child">The shard that it makes.</param>
     /// <param name="Stage">How far.</param>

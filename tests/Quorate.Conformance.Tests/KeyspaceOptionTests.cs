@@ -45,6 +45,8 @@ public sealed class KeyspaceOptionTests
         ("update", "--replicas 1", ["\"copies\":1", "\"copies\":1", "\"copies\":1"]),
         ("update", "--changes on", ["\"changes\":true", "\"changes\":true", "refused"]),
         ("update", "--changes off --keyspace-user a:b", ["refused", "refused", "refused"]),
+        ("update", "--shards 2", ["refused", "refused", "\"groups\":2"]),
+        ("update", "--shards 2 --changes off", ["refused", "\"groups\":2", "refused"]),
     ];
 
     [Fact]

@@ -65,6 +65,7 @@ public class EtcdAuthTests
         ["Restores/Seal"] = "denied",
         ["Restores/Finish"] = "denied",
         ["Restores/Cancel"] = "denied",
+        ["Keyspaces/Grow"] = "denied",
         ["Keyspaces/AutoSplit"] = "denied",
         ["Keyspaces/Split"] = "denied",
         ["Transactions/List"] = "denied",

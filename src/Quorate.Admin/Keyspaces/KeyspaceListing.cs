@@ -47,7 +47,7 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             [.. list.All.Concat(list.Restoring).OrderBy(static keyspace => keyspace.Name, StringComparer.Ordinal)
                 .Prepend(own)
                 .Where(keyspace => request.Name.Length == 0 || request.Name == keyspace.Name)];
-        bool needsReport = asked.Any(one => !one.HasOneShard || served.IsWithOthers(one.Shard));
+        bool needsReport = asked.Any(one => !one.HasOneShard || one.WantedShards > 0 || served.IsWithOthers(one.Shard));
         PlacementReport? report = needsReport ? await _node.PlacementsAsync().ConfigureAwait(false) : null;
         Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report?.Held() ?? [];
         foreach (Keyspace keyspace in asked)
@@ -59,7 +59,12 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
                 : null;
             info.Copies = _node.CopiesOf(keyspace.PlacedShards.First());
             info.Label = _node.PlacementMap?.LabelOf(keyspace) ?? "";
-            info.Parts.AddRange(PartsOf(keyspace, held));
+            if (keyspace.WantedShards > 0 && report is not null)
+            {
+                info.GrowthObstacle = GrowthRules.Obstacle(report, keyspace) ?? "";
+            }
+
+            if (keyspace.DataRole.HasSlots) { info.Parts.AddRange(PartsOf(keyspace, held)); }
             info.Volumes.AddRange(keyspace.Volumes.Select(volume => WithState(Describe(volume), held)));
             info.DbSize += info.Volumes.Sum(static volume => volume.ContentBytes);
             info.Sites.AddRange(keyspace.Sites.Select(site => WithState(Describe(site), held)));
@@ -85,6 +90,8 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             Write = keyspace.Quorums.Write,
             Read = keyspace.Quorums.Read,
             AutoSplit = AutoSplitRules.MessageOf(keyspace.AutoSplit),
+            WantedShards = keyspace.WantedShards,
+            ConvertedPercent = keyspace.ConvertedPercent,
         };
         if (_node.StatusOf(keyspace.Shard) is { } status)
         {

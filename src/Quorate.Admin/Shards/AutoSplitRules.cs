@@ -32,7 +32,7 @@ internal static class AutoSplitRules
             ? Invalid("the size at which a shard splits must be 0 (never) or at least 1 MB")
         : asked.BytesPerSecond is not 0 and < SplitPolicy.MinBytesPerSecond
             ? Invalid("the rate of writes at which a shard splits must be 0 (never) or at least 10 kB per second")
-        : !isSharded ? Invalid("only a keyspace that was created with several shards can split them")
+        : !isSharded ? Invalid("only a sharded keyspace can split automatically; add --shards")
         : isCache ? RpcErrors.ShardOfCache
         : node.Level < FeatureLevel.AutomaticSplits
             ? RpcErrors.NotEverywhere("automatic splits", FeatureLevel.AutomaticSplits, node.MemberLevels)

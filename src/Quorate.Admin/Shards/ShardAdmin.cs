@@ -3,11 +3,13 @@ using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.Rpc;
+using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Admin;
 
-/// <summary>Splits shards, and configures automatic splits (keyspacepb.Keyspaces/Split and AutoSplit).</summary>
+/// <summary>Splits shards, and configures automatic splits (keyspacepb.Keyspaces/Split, Grow and AutoSplit).</summary>
 /// <param name="served">The keyspace that is called.</param>
 /// <param name="records">The cluster's records.</param>
 internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
@@ -43,20 +45,67 @@ internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
         AutoSplitSettings asked = request.AutoSplit ?? new();
         Keyspace? keyspace = _node.Keyspaces.Find(request.Name);
         bool isCache = keyspace is not null && !asked.Off && await IsCache(keyspace.Shard, call).ConfigureAwait(false);
-        return AutoSplitRules.Objection(_node, asked, keyspace?.DataRole.HasSlots != false, isCache) is { } objection
+        bool isSharded = keyspace is null or { DataRole.HasSlots: true } or { WantedShards: > 0 };
+        return AutoSplitRules.Objection(_node, asked, isSharded, isCache) is { } objection
             ? objection
             : await records.Propose(AutoSplitRules.CommandOf(request.Name, asked), call).ConfigureAwait(false);
     }
 
-    // The group itself refuses too, but nobody hears why. All of a keyspace have the same limit, and the first is on
-    // each member.
-    private async ValueTask<bool> IsCache(ShardId shard, RpcCall call)
+    public async ValueTask<RpcResult> Grow(KeyspaceGrowRequest request, RpcCall call)
     {
-        if (_node.Keyspaces.Find(shard) is not { DataRole.HasSlots: true } keyspace || !_node.Shows(keyspace.Shard))
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
+        RpcError? error = await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false)
+            ?? await records.CatchUp(call).ConfigureAwait(false)
+            ?? await ObjectionAsync(request, call).ConfigureAwait(false);
+        if (error is not null) { return error; }
+        var grow = new KvCommand.KeyspaceGrow(request.Name, request.Shards);
+        return await records.Propose(grow, call).ConfigureAwait(false);
+    }
+
+    private static RpcError Refusal(string reason) =>
+        new(GrpcStatus.FailedPrecondition, $"the number of shards was not changed: {reason}");
+
+    private async ValueTask<RpcError?> ObjectionAsync(KeyspaceGrowRequest request, RpcCall call)
+    {
+        if (request.Shards is < 1 or > GrowthPlan.MaxShards)
         {
-            return false;
+            return new(GrpcStatus.InvalidArgument, $"--shards must be from 1 to {GrowthPlan.MaxShards}");
         }
 
+        Keyspace? keyspace =
+            request.Name == KeyspaceRules.DefaultName ? Catalog.DefaultKeyspace : _node.Keyspaces.FindAny(request.Name);
+        if (keyspace is null) { return RpcErrors.KeyspaceNotFound; }
+        if (keyspace.IsRestoring) { return RpcErrors.Of(KvRefusal.Restoring); }
+        MachineKind kind = served.Kinds.Find(keyspace.Machine)!;
+        if (kind.Slots is not { } layout) { return RpcErrors.OneGroup(kind, served.Kinds); }
+        if (keyspace.DataRole.IsRedundant) { return Refusal("a keyspace with sites cannot be sharded"); }
+        if (_node.Keyspaces.Told.Contains(keyspace.Name))
+        {
+            return Refusal("a sharded keyspace cannot have a change topic; to give it up, add --changes off");
+        }
+
+        await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false);
+        if (_node.Level < FeatureLevel.FifthRelease)
+        {
+            return RpcErrors.NotEverywhere("adding shards", FeatureLevel.FifthRelease, _node.MemberLevels);
+        }
+
+        int shards = keyspace.AllShards.Count();
+        if (request.Shards < shards) { return Refusal($"the keyspace has {shards} shards, which cannot be merged"); }
+
+        // A growth that is under way waits for room by itself.
+        if (request.Shards == shards || keyspace.WantedShards > 0) { return null; }
+        if (await IsCache(keyspace.Shard, call).ConfigureAwait(false)) { return RpcErrors.ShardOfCache; }
+        return await _node.PlacementsAsync().ConfigureAwait(false) is { } report
+            && GrowthRules.Objection(report, keyspace, keyspace.DataRole.IsWhole && layout.RewritesRows) is { } reason
+                ? Refusal(reason)
+                : null;
+    }
+
+    // The shard itself refuses too, but cannot say why. All shards of a keyspace have the same limit.
+    private async ValueTask<bool> IsCache(ShardId shard, RpcCall call)
+    {
+        if (_node.Keyspaces.Find(shard) is not { } keyspace || !_node.Shows(keyspace.Shard)) { return false; }
         ReadResult read =
             await _node.ReadAsync(keyspace.Shard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
         if (read.View is not { } view) { return false; }

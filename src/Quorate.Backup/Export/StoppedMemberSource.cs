@@ -194,7 +194,7 @@ internal sealed class StoppedMemberSource : IBackupSource
                 Machine = kind.Id,
                 Shard = part.Shard,
                 Clock = view is null || kind.Id == Catalog.KeyValue.Id ? 0 : ShardClock.Read(view),
-                Group = found.DataRole.IsWhole ? default : new(number, parts.Length, part.Slots),
+                Group = part.Slots == default ? default : new(number, parts.Length, part.Slots),
             }.WithSettings(keyspace.Replicas, keyspace.QuotaBytes, found.Erasure).WithSites(found);
             header = header.WithLimits(keyspace.Limits ?? KeyspaceLimits.None).WithAutoSplit(found.AutoSplit);
             header = header.WithLabel(_node.Map.Placements?.LabelOf(found));
@@ -250,12 +250,12 @@ internal sealed class StoppedMemberSource : IBackupSource
             ];
         }
 
-        if (keyspace.DataRole.IsWhole) { return [new(keyspace.Shard, default, IsHeld: true)]; }
         List<Part> held = [];
         foreach (ShardId shard in keyspace.AllShards.Where(shard => Holds(keyspace, shard)))
         {
             using IReadView view = _node.OpenView(shard);
-            SlotRange slots = _catalog.Find(keyspace.Machine)!.Slots!.SlotsOf(view) ?? keyspace.FirstSlotsOf(shard);
+            SlotRange slots = _catalog.Find(keyspace.Machine)!.Slots?.SlotsOf(view) ?? keyspace.FirstSlotsOf(shard);
+            if (slots == default) { return [new(keyspace.Shard, default, IsHeld: true)]; }
             held.Add(new(shard, slots, IsHeld: true));
         }
 
@@ -263,7 +263,9 @@ internal sealed class StoppedMemberSource : IBackupSource
         for (int slot = 0; slot < SlotRange.Count; slot = parts[^1].Slots.Last + 1)
         {
             Part? next = held.Where(part => part.Slots.First >= slot).MinBy(static part => part.Slots.First);
-            KeyspaceGroup group = keyspace.AfterSplit().GroupOf(slot);
+            KeyspaceGroup group = keyspace.AfterSplit() is { DataRole.HasSlots: true } split
+                ? split.GroupOf(slot)
+                : new(keyspace.Shard, SlotRange.Part(0, 1));
             int last = Math.Min(group.Slots.Last, (next?.Slots.First ?? SlotRange.Count) - 1);
             parts.Add(next?.Slots.First == slot ? next : new(group.Shard, new(slot, last), IsHeld: false));
         }

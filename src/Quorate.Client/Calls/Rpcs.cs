@@ -143,6 +143,10 @@ internal static class Rpcs
     public static Rpc<KeyspaceAutoSplitRequest, KeyspaceResponse> KeyspaceAutoSplit { get; } =
         new("keyspacepb.Keyspaces", "AutoSplit", KeyspaceResponse.Parser);
 
+    /// <summary>Begins to give a keyspace more shards.</summary>
+    public static Rpc<KeyspaceGrowRequest, KeyspaceResponse> KeyspaceGrow { get; } =
+        new("keyspacepb.Keyspaces", "Grow", KeyspaceResponse.Parser);
+
     /// <summary>Splits a group of a keyspace that has several.</summary>
     public static Rpc<ShardSplitRequest, KeyspaceResponse> ShardSplit { get; } =
         new("keyspacepb.Keyspaces", "Split", KeyspaceResponse.Parser);

@@ -137,6 +137,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         using var wait = new LockWait(node, scheduler, age);
         TransactionPlan? plan = null;
         int givenUp = node.GivenUpMembers.Count;
+        bool hasLeftSlotZero = false;
         while (true)
         {
             plan ??= await request.Plan().ConfigureAwait(false);
@@ -147,12 +148,20 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
                 return new(TransactionStatus.Unavailable, []);
             }
 
-            TransactionOutcome outcome =
-                plan.Refusal ?? await AttemptAsync(request, plan.Parts, age, wait, trace).ConfigureAwait(false);
+            TransactionOutcome outcome = plan.Refusal
+                ?? await AttemptAsync(request, plan.Parts, age, hasLeftSlotZero, wait, trace).ConfigureAwait(false);
             if (outcome.Status == TransactionStatus.Displaced)
             {
-                ClientId id = request.Client!.Value with { Owner = TransactionAttempt.CoordinatorOf(plan.Parts).Owner };
+                PlannedPart coordinator = TransactionAttempt.CoordinatorOf(plan.Parts);
+                ClientId id = request.Client!.Value with { Owner = coordinator.Owner };
+                bool isConverted = !hasLeftSlotZero && DiffersByConversion(outcome, coordinator);
                 outcome = await RecallAsync(id, outcome).ConfigureAwait(false);
+                if (isConverted && outcome.Status == TransactionStatus.Displaced)
+                {
+                    // Either this plan is the outdated one, or the claim's plan can no longer commit.
+                    hasLeftSlotZero = coordinator.Slot != 0;
+                    outcome = new(TransactionStatus.Moved, []);
+                }
             }
 
             await new ThreadChange(scheduler.HasThreads);
@@ -169,10 +178,14 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
     }
 
     private async Task<TransactionOutcome> AttemptAsync(
-        TransactionRequest request, ImmutableArray<PlannedPart> parts, ulong age, LockWait wait,
+        TransactionRequest request, ImmutableArray<PlannedPart> parts, ulong age, bool hasLeftSlotZero, LockWait wait,
         TransactionTrace? trace)
     {
-        if (!TryClaim(request, parts, out ShardCommand? claim)) { return new(TransactionStatus.Unavailable, []); }
+        if (!TryClaim(request, parts, hasLeftSlotZero, out ShardCommand? claim))
+        {
+            return new(TransactionStatus.Unavailable, []);
+        }
+
         var attempt = new TransactionAttempt(
             NextAttempt(), age, parts, request.Client, request.Memory?.LimitOfEach(parts.Length), claim,
             request.Cursor);
@@ -212,7 +225,8 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
     }
 
     // Returns false if this member does not know the coordinator's keyspace yet.
-    private bool TryClaim(TransactionRequest request, ImmutableArray<PlannedPart> parts, out ShardCommand? claim)
+    private bool TryClaim(
+        TransactionRequest request, ImmutableArray<PlannedPart> parts, bool hasLeftSlotZero, out ShardCommand? claim)
     {
         claim = null;
         if (request is not { Client: { } id, Registry: { } registry }) { return true; }
@@ -221,8 +235,19 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         // The keyspace default has one shard for ever, and cannot be deleted.
         if (coordinator.Shard == ShardId.First || node.Level < FeatureLevel.StableTransactionIds) { return true; }
         if (node.Keyspaces.Find(coordinator.Shard) is not { } keyspace) { return false; }
+        if (hasLeftSlotZero) { id = id with { Id = ~id.Id }; } // A second claim ties the request to its new place.
         claim = new ShardCommand(registry, new TransactionCommand.Claim(id, new(keyspace.Shard, coordinator.Slot)));
         return true;
+    }
+
+    // An unsharded keyspace keeps all outcomes in slot 0, so its conversion gives the same request another place.
+    private bool DiffersByConversion(TransactionOutcome displaced, PlannedPart coordinator)
+    {
+        var place = OutcomePlace.In(displaced.Results[0]);
+        return node.Keyspaces.Find(coordinator.Shard) is { } keyspace && keyspace.Shard == place.Keyspace
+            && (keyspace.IsConverted
+                ? place.Slot == 0 || coordinator.Slot == 0
+                : keyspace.DataRole.IsWhole && coordinator.Slot == 0);
     }
 
     private async Task<TransactionOutcome> RecallAsync(ClientId id, TransactionOutcome displaced)

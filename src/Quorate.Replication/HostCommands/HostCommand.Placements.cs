@@ -46,7 +46,7 @@ internal static partial class HostCommand
     /// <summary>True if nothing may change the members of the cluster between this command and its entry: they are judged by where replicas are to be.</summary>
     public static bool IsPlacement(ReadOnlySpan<byte> command) =>
         command is [0, PlaceKind or MoveKind or AddVolumeKind or SiteKind or BeginSplitKind or StandByKind
-            or SwitchKind, ..];
+            or SwitchKind or GrowthKind, ..];
 
     /// <summary>Body: shard varuint | what was known to be wanted varuint | entry varuint | members, as placements.</summary>
     public static ReadOnlyMemory<byte> ReportMembers(PlacementChange.Report report)
@@ -149,6 +149,7 @@ internal static partial class HostCommand
         if (command is [0, TellSplitKind, ..] && level >= FeatureLevel.Splits) { return ReadTold(command); }
         if (command is [0, AddVolumeKind, ..] && level >= FeatureLevel.ObjectKeyspaces) { return ReadVolume(command); }
         if (command is [0, BeginSplitKind, ..]) { return ReadBeginSplit(command, level); }
+        if (command is [0, GrowthKind, ..]) { return ReadGrowth(command, level); }
         if (command is [0, SiteKind, ..]) { return ReadSite(command, level); }
         if (command is [0, StandByKind or SwitchKind, ..]) { return ReadStandby(command, level); }
         if (command is [0, ReinstateKind, ..]) { return ReadReinstate(command); }

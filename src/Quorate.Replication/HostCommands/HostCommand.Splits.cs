@@ -14,6 +14,27 @@ internal static partial class HostCommand
     // From FeatureLevel.AutomaticSplits on.
     private const byte BeginSplitKind = 19;
 
+    // From FeatureLevel.FifthRelease on.
+    private const byte ConvertRowsKind = 60;
+    private const byte GrowthKind = 61;
+
+    /// <summary>Calls <see cref="ISplitMachine.ConvertRows"/>. No body.</summary>
+    public static ReadOnlyMemory<byte> ConvertRows() => Begin(ConvertRowsKind).WrittenMemory;
+
+    /// <summary>True for that command.</summary>
+    public static bool IsConvertRows(ReadOnlySpan<byte> command) => command is [0, ConvertRowsKind];
+
+    /// <summary>To the map. Body: first shard varuint | step u8 | percent varuint | given up varuint.</summary>
+    public static ReadOnlyMemory<byte> Growth(PlacementChange.Growth growth)
+    {
+        ByteWriter command = Begin(GrowthKind);
+        command.VarUInt(growth.Keyspace.Value);
+        command.U8((byte)growth.Step);
+        command.VarUInt((ulong)growth.Percent);
+        command.VarUInt((ulong)growth.GivenUp);
+        return command.WrittenMemory;
+    }
+
     /// <summary>To the cluster's own group. Body: shard varuint | the new shard's first slot varuint.</summary>
     public static ReadOnlyMemory<byte> BeginSplit(PlacementChange.BeginSplit split)
     {
@@ -49,8 +70,8 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>True if the command needs an entry of its own: the machine is opened anew by it.</summary>
-    public static bool IsSplit(ReadOnlySpan<byte> command) => command is [0, SplitKind, ..];
+    /// <summary>True if it needs an entry of its own, because it reopens the machine or moves its rows.</summary>
+    public static bool IsSplit(ReadOnlySpan<byte> command) => command is [0, SplitKind or ConvertRowsKind, ..];
 
     /// <summary>The step that a command is; null if it is none, or cannot be read: a peer may send anything.</summary>
     public static SplitStep? ReadSplit(ReadOnlySpan<byte> command)
@@ -63,6 +84,14 @@ internal static partial class HostCommand
         ImmutableArray<NodeId>.Builder nodes = ImmutableArray.CreateBuilder<NodeId>(reader.Count(reader.Remaining / 8));
         while (nodes.Count < nodes.Capacity) { nodes.Add(new(reader.U64())); }
         return reader.AtEnd && slot > 0 ? new(kind, child, slot, nodes.MoveToImmutable()) : null;
+    }
+
+    private static PlacementChange.Growth? ReadGrowth(ReadOnlySpan<byte> command, int level)
+    {
+        var reader = new ByteReader(command[2..]);
+        var growth = new PlacementChange.Growth(
+            new(reader.VarUInt()), (GrowthStep)reader.U8(), reader.Count(100), reader.Count(int.MaxValue));
+        return reader.AtEnd && growth.Step <= GrowthStep.Abandon && level >= FeatureLevel.FifthRelease ? growth : null;
     }
 
     private static PlacementChange.BeginSplit? ReadBeginSplit(ReadOnlySpan<byte> command, int level)

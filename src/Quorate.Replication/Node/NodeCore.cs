@@ -14,6 +14,7 @@ public sealed partial class NodeCore : IDisposable
     private readonly LoopAssignment _assignment;
     private readonly PlacementReconciler _follower;
     private readonly SplitReconciler _splits;
+    private readonly GrowthReconciler _growth;
     private readonly ClusterMove _move;
     private readonly StallWatch _stalls;
     private readonly SiteWatch _sites;
@@ -40,6 +41,7 @@ public sealed partial class NodeCore : IDisposable
         _follower = new(this);
         _splits = new(this);
         _move = new(this, Reconciler);
+        _growth = new(this);
         Runner = config.Placement is { } placement ? new(this, placement) : null;
         _stalls = new(this, Runner);
         _sites = new(this, Runner);
@@ -298,6 +300,7 @@ public sealed partial class NodeCore : IDisposable
         Reconciler.Tick();
         _follower.Tick();
         _splits.Tick();
+        _growth.Tick();
         _move.Tick();
         _stalls.Tick();
         _sites.Tick();

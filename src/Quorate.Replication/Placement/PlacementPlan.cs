@@ -115,7 +115,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
 
             // A drain can lower a volume's replication factor. The drained replica is then the one to go.
             int drained = draft.IsVolume(shard) ? holders.Count(one => draft.Find(one)?.Mode == MemberMode.Leaving) : 0;
-            if (holders.Length - drained <= shard.Copies) { continue; }
+            if (holders.Length - drained <= shard.Copies || draft.IsGrowing(shard)) { continue; }
             NodeId dropped = holders.OrderBy(holder => shard.On(holder)!.Value.Part == ReplicaPart.Voter)
                 .ThenBy(holder => draft.Find(holder) is { IsHeard: true })
                 .ThenByDescending(holder => draft.Sites.IsMisplaced(holder, shard))
@@ -210,8 +210,9 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
     private static void Balance(PlanDraft draft, PlacementLimits limits)
     {
         // First it is seen who holds what in the end, or copies would go back and forth.
-        if (!draft.Steps.IsEmpty || draft.Shards.Any(static shard => shard.Copies > 0 && PlanDraft.HoldersOf(shard).Length > shard.Copies)) { return; }
-        ShardPlacements[] movable = [.. draft.Shards.Where(shard => shard.Copies > 0 && draft.IsSettled(shard))];
+        ShardPlacements[] placed = [.. draft.Shards.Where(shard => shard.Copies > 0 && !draft.IsGrowing(shard))];
+        if (!draft.Steps.IsEmpty || placed.Any(static one => PlanDraft.HoldersOf(one).Length > one.Copies)) { return; }
+        ShardPlacements[] movable = [.. placed.Where(draft.IsSettled)];
 
         // A site of one replica needs two members while it moves, and its clients may rely on where it is.
         movable = [.. movable.Where(shard => shard.Copies > 1 || !draft.Sites.ApplyTo(shard))];

@@ -7,6 +7,7 @@ namespace Quorate.Replication;
 internal sealed class PlanDraft
 {
     private readonly PlacementLimits _limits;
+    private readonly KeyspaceList? _keyspaces;
     private readonly SortedDictionary<NodeId, NodeDraft> _nodes = [];
     private readonly Dictionary<ShardId, long> _sizes = [];
     private readonly Dictionary<ShardId, long> _paces = [];
@@ -19,6 +20,7 @@ internal sealed class PlanDraft
         PlacementTable table, ImmutableArray<NodeFacts> nodes, PlacementLimits limits, KeyspaceList? keyspaces = null)
     {
         _limits = limits;
+        _keyspaces = keyspaces;
         foreach (NodeFacts node in nodes) { _nodes.Add(node.Node, new(node)); }
         foreach (HeldShard held in nodes.SelectMany(static node => node.Load?.Shards ?? []))
         {
@@ -70,6 +72,9 @@ internal sealed class PlanDraft
         label.Length == 0 ? Zones
         : _labelZones.TryGetValue(label, out ZoneRules? known) ? known
         : _labelZones[label] = ZoneRules.Of([.. Nodes.Where(node => node.Has(label))]);
+
+    /// <summary>True if the shard is about to be divided. A move that can wait would only delay that.</summary>
+    public bool IsGrowing(ShardPlacements shard) => _keyspaces?.Find(shard.Shard) is { WantedShards: > 0 };
 
     /// <summary>False if the shard is tied to a label that the member lacks.</summary>
     public bool HasLabel(NodeId node, ShardPlacements shard) =>

@@ -56,7 +56,7 @@ public static class SplitRules
 
     private static bool IsWanted(SplitProposal split, PlacementReport report)
     {
-        if (report.Keyspaces.Find(split.Shard) is not { IsRestoring: false, Splitting: null } keyspace)
+        if (report.Keyspaces.Find(split.Shard) is not { IsRestoring: false, Splitting: null, WantedShards: 0 } keyspace)
         {
             return false;
         }

@@ -11,6 +11,8 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachine machine, ReplicaClock clock)
 {
+    private const int BusyPressure = 400; // Clients are slowed from 500 on.
+
     // The last decision, or null. Invariant: it equals the record in the store. Another split replaces it only if that
     // has a greater child, and never while this one is open.
     private ShardSplit? _last;
@@ -18,6 +20,10 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     // Since when only transactions have delayed the split into that child. Invariant: it is no part of the state, so it
     // affects only what a leader proposes.
     private (ShardId Child, long Tick) _readySince;
+
+    // The tick before which this leader proposes no further step of a conversion.
+    private long _convertAt;
+    private long? _indivisibleAt;
 
     /// <summary>The child of the last split that was made or rejected.</summary>
     public ShardId LastChild => _last?.Child ?? default;
@@ -31,6 +37,9 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     /// </summary>
     public bool PinsMembers => _last is { IsOpen: true } split
         && loop.Keyspaces.Find(replica.Shard)?.SplitInto(split.Child) is { Stage: SplitStage.Begun };
+
+    /// <summary>True if a step has just found that the state cannot be split. It is no part of the state.</summary>
+    public bool IsIndivisible => loop.Now - _indivisibleAt <= loop.Config.Raft.ElectionTicks;
 
     private StorageEngine Engine => replica.Engine;
 
@@ -98,6 +107,12 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         }
 
         if (!NeedsDecision(wanted)) { return null; }
+        if (splitter.ConvertedPercent < 100)
+        {
+            ConvertRows(); // A recovery has kept a log that ends in the conversion.
+            return null;
+        }
+
         if (!splitter.IsPreparing(slot))
         {
             Propose(SplitStepKind.Prepare, VotersFor(wanted));
@@ -115,15 +130,29 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
             HostCommand.Split(new(kind, child, slot, [.. voters.Select(static voter => voter.Node)])));
     }
 
+    /// <summary>
+    /// Proposes the next step of a conversion, unless one is in flight. A store that is behind with its work gets only
+    /// one in each heartbeat, and one that is short of space gets none.
+    /// </summary>
+    public void ConvertRows()
+    {
+        if (replica.Role != Role.Leader || replica.IsHalted || loop.Now < _convertAt) { return; }
+        if (loop.View.DiskNearlyFull || loop.View.Space == SpaceLevel.Scarce) { return; }
+        if (machine is not ISplitMachine { ConvertedPercent: < 100 }) { return; }
+        _convertAt = loop.Now + (replica.Pressure >= BusyPressure ? loop.Config.Raft.HeartbeatTicks : 1);
+        replica.AskToMove(HostCommand.ConvertRows());
+    }
+
     /// <summary>Applies a host command, if it is a step of a split.</summary>
     public void Apply(ReadOnlySpan<byte> command, LogIndex index, int level)
     {
-        if (HostCommand.ReadSplit(command) is not { } step) { return; }
         if (machine is not ISplitMachine splitter) { return; }
         var entry = new CommittedCommand(index, replica.Applying.Stamp, command, clock.Applied, replica.Members.Voters)
         {
             Level = level,
         };
+        if (HostCommand.IsConvertRows(command)) { ApplyConversion(splitter, entry); }
+        if (HostCommand.ReadSplit(command) is not { } step || splitter.ConvertedPercent < 100) { return; }
         switch (step.Kind)
         {
             case SplitStepKind.Prepare:
@@ -164,6 +193,21 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         && loop.Level >= FeatureLevel.AutomaticSplits
         && loop.Keyspaces.Find(replica.Shard) is { AutoSplit.IsOn: true };
 
+    private bool MaySplit(ISplitMachine splitter)
+    {
+        _indivisibleAt = splitter.MaySplit(Engine) ? null : loop.Now;
+        return _indivisibleAt is null;
+    }
+
+    private void ApplyConversion(ISplitMachine splitter, in CommittedCommand entry)
+    {
+        if (entry.Level < FeatureLevel.FifthRelease) { return; }
+        machine.Finish(Engine);
+        if (splitter.ConvertedPercent == 100 || !MaySplit(splitter)) { return; }
+        splitter.ConvertRows(entry, Engine);
+        machine.Finish(Engine);
+    }
+
     private void ApplySplit(SplitStep step, ISplitMachine splitter, in CommittedCommand entry)
     {
         if (!splitter.CanSplit(step.Slot)) { return; }
@@ -177,7 +221,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     // permanent, because the map may have dropped the split by the time it becomes possible.
     private void Decide(SplitStep step, ISplitMachine splitter, in CommittedCommand entry)
     {
-        bool isPossible = splitter.MaySplit(Engine) && !replica.Membership.IsJoint
+        bool isPossible = MaySplit(splitter) && !replica.Membership.IsJoint
             && replica.Members.Voters.Select(static voter => voter.Node).Order().SequenceEqual(step.Nodes.Order());
         machine.Transactions?.EndDrain(Engine);
         if (isPossible) { Split(step.Slot, splitter, entry); }

@@ -112,8 +112,9 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         GroupSplit? origin = loop.Keyspaces.Find(replica.Shard)?.SplitInto(replica.Shard);
 
         // An empty new shard counts too, because its parent may hold the only rows of its own new shards.
+        // So does an unsharded keyspace, which may have been converted since this member's map.
         bool hasSlots = IsOn && (!replica.KnowsNoMembers || origin is not null) && replica.Machine is ISplitMachine
-            && loop.Keyspaces.Find(replica.Shard) is { IsSpread: true };
+            && loop.Keyspaces.Find(replica.Shard) is { IsSpread: true } or { HasOneShard: true };
         if (hasSlots && index > _offered.Through) { _offered = (index, loop.Milliseconds); }
         DelaysSnapshot = hasSlots && !(loop.Peek(ShardId.Cluster)?.LastServedRound?.AskedAt > _offered.Since
             && !(replica.KnowsNoMembers && origin?.Stage == SplitStage.Begun)

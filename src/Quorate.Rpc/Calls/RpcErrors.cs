@@ -215,8 +215,8 @@ internal static class RpcErrors
     public static readonly RpcError ShardNotFound =
         Of(
             GrpcStatus.NotFound,
-            "this shard does not exist or cannot be split; only the shards of a keyspace created with --shards can be "
-            + "split (see quorate shard list)");
+            "this shard does not exist or cannot be split (see quorate shard list); a keyspace with one shard needs "
+            + "'quorate keyspace update NAME --shards N' first");
     public static readonly RpcError ShardSlot =
         Invalid(
             "the split slot must belong to the shard, and must not be its first slot or slot 1; quorate shard list "

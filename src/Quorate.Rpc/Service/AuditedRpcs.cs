@@ -48,6 +48,7 @@ internal static class AuditedRpcs
         ["/recoverypb.Recovery/Plan"] = "recover-plan",
         ["/recoverypb.Recovery/Step"] = "recover-step",
         ["/keyspacepb.Keyspaces/Split"] = "shard-split",
+        ["/keyspacepb.Keyspaces/Grow"] = "keyspace-shards",
         ["/keyspacepb.Keyspaces/AutoSplit"] = "keyspace-auto-split",
         ["/keyspacepb.Keyspaces/Create"] = "keyspace-create",
         ["/keyspacepb.Keyspaces/Update"] = "keyspace-update",

@@ -39,7 +39,7 @@ internal static class GroupDump
         // Keys that went to another group meanwhile would be in neither.
         bool hasChanged = group.IsWhole
             ? own is null || group.Count > own.RedundantShards.Count() + 1
-            : group != default && kind.Slots?.SlotsOf(view) is { } slots && slots != group.Slots;
+            : (kind.Slots?.SlotsOf(view) ?? own?.FirstSlotsOf(shard) ?? group.Slots) != group.Slots;
         if (hasChanged) { return (header, RpcErrors.KeyspaceGroupsChange); }
         KvRefusal refusal = kind.Dumps.Describe(view, ref header);
         return (header, refusal == KvRefusal.None ? null : RpcErrors.Of(refusal));

@@ -55,7 +55,7 @@ internal static class KeyspaceSteps
                     : SeedState.Missing;
             }
 
-            bool hasSplit = shards > 1 && found.Groups > shards; // A sharded keyspace does that by itself.
+            bool hasSplit = found.Groups > shards; // A keyspace grows, and its shards are never merged.
             string copies = found.Copies == 0 ? "all" : $"{found.Copies}";
             return SeedState.Same.Compare("kind", found.Kind, kind, isFixed: true)
                 .Compare("shards", $"{Math.Max(1, found.Groups)}", shards == 0 || hasSplit ? null : $"{shards}", true)

@@ -23,8 +23,9 @@ public sealed record AutomaticSplits : SimFault
         {
             foreach (Keyspace keyspace in cluster.LeaderOf(ShardId.Cluster)?.Core?.Keyspaces.All ?? [])
             {
+                if (keyspace.WantedShards > 0) { continue; }
                 bool isWanted = keyspace.IsSpread && keyspace.Groups.Length < MaxShards;
-                if (isWanted == keyspace.AutoSplit.IsOn) { continue; }
+                if (isWanted == keyspace.AutoSplit.IsOn && keyspace.AutoSplit != SplitPolicy.Standard) { continue; }
                 var change = new KvCommand.KeyspaceAutoSplit(keyspace.Name, isWanted)
                 {
                     SizeBytes = Policy.Bytes,

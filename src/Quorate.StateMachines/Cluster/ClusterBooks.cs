@@ -38,6 +38,10 @@ internal sealed class ClusterBooks(Catalog catalog)
         KvCommand.ShardSplit split, ImmutableArray<ReplicaPlace> voters, IStoreWriter store, out GroupSplit? begun) =>
         _keyspaces.Split(split, voters, store, out begun);
 
+    /// <summary>Applies a step of a keyspace's growth. Returns the split to begin, or null.</summary>
+    public (ShardId Shard, int Slot)? Grow(PlacementChange.Growth growth, IStoreWriter store) =>
+        _keyspaces.Grow(growth, store);
+
     /// <inheritdoc cref="KeyspaceBook.AddVolume"/>
     public void AddVolume(
         Keyspace keyspace, ErasureScheme code, ImmutableArray<ReplicaPlace> voters, IStoreWriter store) =>
@@ -71,6 +75,9 @@ internal sealed class ClusterBooks(Catalog catalog)
                 break;
             case KvCommand.KeyspaceAutoSplit change:
                 refusal = _keyspaces.SetAutoSplit(change, command.Level, store, out keyspace);
+                break;
+            case KvCommand.KeyspaceGrow grow:
+                refusal = _keyspaces.Grow(grow, command.Level, store, out keyspace);
                 break;
             case KvCommand.KeyspaceTell tell:
                 refusal = _keyspaces.Tell(tell, command, store, out keyspace);

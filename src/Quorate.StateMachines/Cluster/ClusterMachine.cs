@@ -42,7 +42,14 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
 
         if (change is PlacementChange.BeginSplit split)
         {
-            BeginSplit(split, at, store);
+            bool isOn = Keyspaces.Find(split.Shard) is { AutoSplit.IsOn: true };
+            if (isOn) { BeginSplit(split.Shard, split.Slot, at, store); }
+            return;
+        }
+
+        if (change is PlacementChange.Growth growth)
+        {
+            Grow(growth, at, store);
             return;
         }
 
@@ -140,12 +147,24 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         return refusal;
     }
 
-    private void BeginSplit(PlacementChange.BeginSplit split, LogIndex at, IStoreWriter store)
+    private void Grow(PlacementChange.Growth growth, LogIndex at, IStoreWriter store)
+    {
+        if (growth.Step != GrowthStep.PlaceEverywhere)
+        {
+            if (_books.Grow(growth, store) is { } split) { BeginSplit(split.Shard, split.Slot, at, store); }
+        }
+        else if (Keyspaces.Find(growth.Keyspace) is { IsSpread: true } keyspace)
+        {
+            _placements.PlaceEverywhere(keyspace.Shard, store);
+        }
+    }
+
+    private void BeginSplit(ShardId shard, int slot, LogIndex at, IStoreWriter store)
     {
         KeyspaceList before = Keyspaces;
-        if (Placements is null || before.Find(split.Shard) is not { AutoSplit.IsOn: true }) { return; }
-        var command = new KvCommand.ShardSplit(split.Shard.Value, split.Slot);
-        if (_books.Split(command, _placements.VotersBeside(split.Shard, store), store, out _) == KvRefusal.None)
+        if (Placements is null) { return; }
+        var command = new KvCommand.ShardSplit(shard.Value, slot);
+        if (_books.Split(command, _placements.VotersBeside(shard, store), store, out _) == KvRefusal.None)
         {
             _placements.Follow(before, Keyspaces, CopiesOf(command), at, store);
         }
@@ -218,6 +237,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         KvCommand.Kind.KeyspaceUpdate or KvCommand.Kind.KeyspacesLock => CommandUrgency.FreesSpace,
         KvCommand.Kind.KeyspaceSetLimits => CommandUrgency.FreesSpace, // It can slow down what fills the disk.
         KvCommand.Kind.KeyspaceLabel or KvCommand.Kind.KeyspaceAutoSplit => CommandUrgency.FreesSpace,
+        KvCommand.Kind.KeyspaceGrow => CommandUrgency.FreesSpace, // It can stop a growth.
         KvCommand.Kind.BackupSchedule => CommandUrgency.FreesSpace, // A full disk must not stop the backups.
         KvCommand.Kind.KeyspaceRestoreEnd or KvCommand.Kind.KeyspaceSites => CommandUrgency.FreesSpace,
         >= KvCommand.Kind.MemberAdd and <= KvCommand.Kind.MemberSetMode => CommandUrgency.FreesSpace,

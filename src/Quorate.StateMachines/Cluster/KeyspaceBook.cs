@@ -12,7 +12,7 @@ namespace Quorate.StateMachines.Cluster;
 /// n splits: parent varuint, child varuint, its first and last slot varuint, stage u8, n varuint, n voters.
 /// Of a restored one the format is 4: as format 3, then id u64 | source u64 | has replaced u8 | done u8.
 /// With volumes or an erasure code the format is 5; Formats.md has it. Format 6 appends the sites to that.
-/// Format 7 appends the policy of automatic splits instead.
+/// Format 7 appends the policy of automatic splits instead. Format 8 appends the growth to format 7.
 /// Told, of a keyspace whose changes are: kind u8 (0F) | name; format u8 (1).
 /// </summary>
 /// <remarks>Only the machine that keeps the cluster's records is ever asked for any of this.</remarks>
@@ -27,6 +27,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     private const byte VolumesFormat = 5;
     private const byte SitesFormat = 6;
     private const byte AutoSplitFormat = 7;
+    private const byte GrowthFormat = 8;
 
     /// <summary>All records about keyspaces lie from here...</summary>
     public static ReadOnlySpan<byte> Lower => [CounterKind];
@@ -175,9 +176,47 @@ internal sealed class KeyspaceBook(Catalog catalog)
         if (level < FeatureLevel.AutomaticSplits) { return KvRefusal.Malformed; }
         if (refusal != KvRefusal.None) { return refusal; }
         SplitPolicy policy = change.AppliedTo(changed!.AutoSplit);
-        if (!MayHave(policy, changed.IsSpread, level)) { return KvRefusal.Malformed; }
+        if (!MayHave(policy, changed.IsSpread || changed.WantedShards > 0, level)) { return KvRefusal.Malformed; }
         Change(changed with { AutoSplit = policy }, store);
         return KvRefusal.None;
+    }
+
+    /// <summary>Begins, changes or stops the growth of a keyspace.</summary>
+    public KvRefusal Grow(KvCommand.KeyspaceGrow grow, int level, IStoreWriter store, out Keyspace? found)
+    {
+        KvRefusal refusal = Find(grow.Name, quotaBytes: 0, out found);
+        if (level < FeatureLevel.FifthRelease) { return KvRefusal.Malformed; }
+        if (refusal != KvRefusal.None) { return refusal; }
+        if (catalog.Find(found!.Machine)?.Slots is null || found.HasSites || List.Told.Contains(grow.Name))
+        {
+            return KvRefusal.KeyspaceKind;
+        }
+
+        // A split that has begun cannot be called off.
+        int present = found.AllShards.Count();
+        int wanted = Math.Max(grow.Shards, present);
+        if (List.ShardCount + wanted - present > KeyspaceRules.MaxKeyspaces) { return KvRefusal.TooManyKeyspaces; }
+        SplitPolicy policy = found is { IsSpread: false, WantedShards: 0 } ? SplitPolicy.Standard : found.AutoSplit;
+        if (wanted == found.Shards.Count()) { EndGrowth(found, store); }
+        else { Change(found with { WantedShards = wanted, AutoSplit = policy }, store); }
+        return KvRefusal.None;
+    }
+
+    /// <summary>Applies a step of a keyspace's growth. Returns the split to begin, or null.</summary>
+    public (ShardId Shard, int Slot)? Grow(PlacementChange.Growth growth, IStoreWriter store)
+    {
+        if (List.Find(growth.Keyspace) is not { WantedShards: > 0, Splitting: null } keyspace) { return null; }
+        if (!keyspace.IsSpread)
+        {
+            keyspace = keyspace with { ConvertedPercent = growth.Percent, GivenUpBeforeSharding = growth.GivenUp };
+            Change(keyspace, store);
+        }
+
+        if (growth.Step == GrowthStep.Progress) { return null; }
+        bool maySplit = growth.Step == GrowthStep.Advance && List.ShardCount < KeyspaceRules.MaxKeyspaces;
+        if (maySplit && NextSplit(keyspace) is { } next) { return next; }
+        EndGrowth(keyspace, store);
+        return null;
     }
 
     /// <summary>Changes the limits of a keyspace: also of the default one, and of one that a restore fills.</summary>
@@ -198,7 +237,8 @@ internal sealed class KeyspaceBook(Catalog catalog)
     {
         told = tell.Name == KeyspaceRules.DefaultName ? new(tell.Name, ShardId.First, Catalog.KeyValue.Id, [], QuotaBytes: 0) : List.Find(tell.Name);
         if (told is null) { return KvRefusal.KeyspaceNotFound; }
-        bool hasChanges = told.DataRole.IsWhole && catalog.Find(told.Machine) is { HasChanges: true };
+        bool hasChanges = told is { DataRole.IsWhole: true, WantedShards: 0 }
+            && catalog.Find(told.Machine) is { HasChanges: true };
         if (command.Level < FeatureLevel.ChangeTopics || !hasChanges) { return KvRefusal.KeyspaceKind; }
         if (List.Told.Contains(tell.Name) == tell.IsTold) { return KvRefusal.None; }
         if (tell.IsTold) { store.Put(ToldKeyOf(tell.Name), [Format]); }
@@ -226,11 +266,19 @@ internal sealed class KeyspaceBook(Catalog catalog)
     {
         begun = null;
         var parent = new ShardId(split.Shard);
-        if (List.Find(parent) is not { DataRole.HasSlots: true } keyspace) { return KvRefusal.ShardNotFound; }
+        Keyspace? keyspace = List.Find(parent);
+        if (keyspace is not ({ IsSpread: true } or { WantedShards: > 0 })) { return KvRefusal.ShardNotFound; }
         if (keyspace.IsRestoring) { return KvRefusal.Restoring; }
         SlotRange slots = keyspace.SlotsOf(parent);
         int slot = split.Slot > 0 ? split.Slot : (slots.First + slots.Last + 1) / 2;
         if (keyspace.Splitting is not null || voters.IsEmpty) { return KvRefusal.ShardBusy; }
+        if (!keyspace.IsSpread)
+        {
+            (slots, slot) = (SlotRange.Part(0, 1), NextSplit(keyspace)!.Value.Slot);
+            if (keyspace.ConvertedPercent < 100) { return KvRefusal.ShardBusy; }
+            if (split.Slot > 0 && split.Slot != slot) { return KvRefusal.ShardBusy; }
+        }
+
         if (slot <= Math.Max(1, slots.First) || slot > slots.Last) { return KvRefusal.ShardSlot; } // Slot 0 alone is what groups have that are no part of several.
         if (List.ShardCount >= KeyspaceRules.MaxKeyspaces) { return KvRefusal.TooManyKeyspaces; }
         begun = new(parent, new(List.Next, slots with { First = slot }), voters);
@@ -276,6 +324,15 @@ internal sealed class KeyspaceBook(Catalog catalog)
     {
         Change(keyspace, store);
         WriteCounter(store, List.Next);
+    }
+
+    private (ShardId Shard, int Slot)? NextSplit(Keyspace keyspace) =>
+        GrowthPlan.NextSplit(keyspace, catalog.Find(keyspace.Machine)!.Slots!);
+
+    private void EndGrowth(Keyspace keyspace, IStoreWriter store)
+    {
+        SplitPolicy policy = keyspace.IsSpread ? keyspace.AutoSplit : default;
+        Change(keyspace with { WantedShards = 0, ConvertedPercent = 0, AutoSplit = policy }, store);
     }
 
     private void Change(Keyspace keyspace, IStoreWriter store)
@@ -346,6 +403,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     {
         var value = new ByteWriter(64);
         byte format = keyspace.HasSites ? SitesFormat
+            : keyspace.WantedShards > 0 || keyspace.GivenUpBeforeSharding > 0 ? GrowthFormat
             : keyspace.AutoSplit.IsOn ? AutoSplitFormat
             : !keyspace.Volumes.IsEmpty || !keyspace.Erasure.IsNone ? VolumesFormat
             : keyspace.Restore is not null ? RestoredFormat
@@ -386,7 +444,14 @@ internal sealed class KeyspaceBook(Catalog catalog)
 
         if (format >= VolumesFormat) { VolumeCodec.Write(value, keyspace); }
         if (format == SitesFormat) { SiteCodec.Write(value, keyspace); }
-        if (format == AutoSplitFormat) { AutoSplitCodec.Write(value, keyspace.AutoSplit); }
+        if (format >= AutoSplitFormat) { AutoSplitCodec.Write(value, keyspace.AutoSplit); }
+        if (format == GrowthFormat)
+        {
+            value.VarUInt((ulong)keyspace.WantedShards);
+            value.VarUInt((ulong)keyspace.ConvertedPercent);
+            value.VarUInt((ulong)keyspace.GivenUpBeforeSharding);
+        }
+
         store.Put(KeyOf(keyspace.Name), value.Written);
     }
 
@@ -439,9 +504,19 @@ internal sealed class KeyspaceBook(Catalog catalog)
         };
         if (format >= VolumesFormat) { keyspace = VolumeCodec.Read(ref reader, keyspace); }
         if (format == SitesFormat) { keyspace = SiteCodec.Read(ref reader, keyspace); }
-        if (format == AutoSplitFormat) { keyspace = keyspace with { AutoSplit = AutoSplitCodec.Read(ref reader) }; }
+        if (format >= AutoSplitFormat) { keyspace = keyspace with { AutoSplit = AutoSplitCodec.Read(ref reader) }; }
+        if (format == GrowthFormat)
+        {
+            keyspace = keyspace with
+            {
+                WantedShards = reader.Count(int.MaxValue),
+                ConvertedPercent = reader.Count(100),
+                GivenUpBeforeSharding = reader.Count(int.MaxValue),
+            };
+        }
+
         Invariant.Holds(
-            reader.AtEnd && format is >= Format and <= AutoSplitFormat,
+            reader.AtEnd && format is >= Format and <= GrowthFormat,
             $"a keyspace of {value.Length} bytes, format {format}");
         return keyspace;
     }

@@ -130,6 +130,12 @@ internal sealed class PlacementBook
         }
     }
 
+    /// <summary>Takes a shard's replication factor and label away. The planner then gives it to all members.</summary>
+    public void PlaceEverywhere(ShardId id, IStoreWriter store)
+    {
+        if (Table?.Find(id) is { } shard) { Write(shard with { Copies = 0, Label = "" }, store); }
+    }
+
     // Replicated volumes follow their keyspace and the size of the cluster. The planner then adds or drops replicas.
     private void ResizeVolumes(IEnumerable<Keyspace> keyspaces, IStoreWriter store)
     {

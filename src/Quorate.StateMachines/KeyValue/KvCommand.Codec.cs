@@ -61,6 +61,7 @@ public abstract partial record KvCommand
         KeyspaceCreateOfKind = 93,
         KeyspaceTell = 94,
         KeyspaceCreateSpread = 95,
+        KeyspaceGrow = 96,
         KeyspaceCreatePlaced = 97,
         KeyspaceCopies = 98,
         ShardSplit = 99,
@@ -333,6 +334,11 @@ public abstract partial record KvCommand
                 writer.U8((byte)Kind.KeyspaceSetLimits);
                 LimitRecords.WriteChange(writer, limits);
                 break;
+            case KeyspaceGrow grow:
+                writer.U8((byte)Kind.KeyspaceGrow);
+                writer.Text(grow.Name);
+                writer.VarUInt((ulong)grow.Shards);
+                break;
             case KeyspaceAutoSplit change:
                 writer.U8((byte)Kind.KeyspaceAutoSplit);
                 AutoSplitCodec.WriteChange(writer, change);
@@ -476,6 +482,8 @@ public abstract partial record KvCommand
                 return depth == 1 ? new KeyspaceUpdate(reader.Text(), reader.VarInt()) : null;
             case Kind.KeyspaceSetLimits:
                 return depth == 1 ? LimitRecords.ReadChange(ref reader) : null;
+            case Kind.KeyspaceGrow:
+                return depth == 1 ? new KeyspaceGrow(reader.Text(), reader.Count(GrowthPlan.MaxShards)) : null;
             case Kind.KeyspaceAutoSplit:
                 return depth == 1 ? AutoSplitCodec.ReadChange(ref reader) : null;
             case Kind.KeyspaceCreateSplitting:

@@ -75,6 +75,9 @@ public sealed partial class StorageEngine
         _dead.Age();
     }
 
+    /// <summary>True from <see cref="RequestReclaim"/> until its last merge has ended.</summary>
+    public bool IsReclaiming => _reclaimAfter is not null || _reclaimLevel < TableSet.LevelCount;
+
     /// <summary>Bytes of files that are in no version any more, but not deleted yet: views and checkpoints hold them.</summary>
     public long HeldBytes => _heldBytes;
 

@@ -9,7 +9,7 @@ using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Keyspaces;
 
-/// <summary>How many groups a new keyspace gets: <c>--shards</c>.</summary>
+/// <summary>How many shards a keyspace gets: <c>--shards</c>.</summary>
 internal static class GroupCount
 {
     // Our own choices: enough for each member to lead several, also when the cluster has grown.

@@ -218,6 +218,13 @@ internal static class KeyspaceCommand
         var limits = new LimitOptions();
         var labels = new LabelOptions();
         var splits = new AutoSplitOptions();
+        var shards = new Option<string>("--shards")
+        {
+            Description = "Raise the number of shards of a redis, kafka or dynamodb keyspace while it serves. 'auto' "
+                + "chooses four or more per member. This cannot be undone. The command waits for the shards, without "
+                + "a limit unless you give --timeout. Exit code 10 if the waiting ends early.",
+            HelpName = "number",
+        };
         var administrator = new Option<string>("--keyspace-user")
         {
             Description = "Login for --changes on, if the keyspace requires authentication: its root user, or a Redis "
@@ -228,14 +235,14 @@ internal static class KeyspaceCommand
         var (endpoints, timeout, format) = (Common.ClusterEndpoints(), Common.Timeout(), Common.Format());
         var verb = new Verb(
             "update",
-            "Change a keyspace's quota, limits, weight, replication factor, label, automatic splits, W, R or change "
-            + "data capture. Settings that you omit stay unchanged. Exit code 3 if the keyspace does not exist, 5 if "
-            + "the outcome is unknown.",
+            "Change a keyspace's quota, limits, weight, replication factor, label, shards, automatic splits, W, R or "
+            + "change data capture. Settings that you omit stay unchanged. Exit code 3 if the keyspace does not exist, "
+            + "5 if the outcome is unknown.",
             "quorate keyspace update team-a --quota-bytes 2GB", "quorate keyspace update default --replicas 3",
             "quorate keyspace update team-a --max-requests-per-second 5000 --weight 5",
-            "quorate keyspace update default --changes on")
+            "quorate keyspace update default --changes on", "quorate keyspace update redis --shards auto --replicas 3")
         {
-            name, quota, copies, changes, administrator, sites.Write, sites.Read, sites.AcceptLoss,
+            name, quota, copies, shards, changes, administrator, sites.Write, sites.Read, sites.AcceptLoss,
             limits.Connections, limits.Requests, limits.Bytes, limits.Weight, labels.Label, labels.NoLabel,
             splits.Switch, splits.Bytes, splits.Rate, endpoints, timeout, format,
         };
@@ -251,8 +258,16 @@ internal static class KeyspaceCommand
             LimitSettings? limited = limits.Parse(parsed);
             string? label = labels.Parse(parsed, isOnAll: number == "all");
             AutoSplitSettings? splitting = splits.Parse(parsed);
+            string? count = parsed.GetValue(shards);
+            int? given = count is null ? null : GroupCount.Parse(shards.Name, count);
+            if (count is not null && told == "on")
+            {
+                throw new CliException(
+                    ExitCode.Usage, "--shards cannot be used with --changes on. Nothing was changed.");
+            }
+
             if (!hasQuota && !hasQuorums && limited is null && told is null && number is null && label is null
-                && splitting is null)
+                && splitting is null && count is null)
             {
                 throw new CliException(
                     ExitCode.Usage,
@@ -284,13 +299,6 @@ internal static class KeyspaceCommand
                 response = await VerbCalls.CallAsync(
                     client, Rpcs.KeyspaceSetLimits, new KeyspaceLimitsRequest { Name = updated, Limits = limited },
                     wait, isWrite: true, cancellationToken);
-            }
-
-            if (splitting is not null)
-            {
-                var change = new KeyspaceAutoSplitRequest { Name = updated, AutoSplit = splitting };
-                response = await VerbCalls.CallAsync(
-                    client, Rpcs.KeyspaceAutoSplit, change, wait, isWrite: true, cancellationToken);
             }
 
             if (hasQuota)
@@ -326,6 +334,22 @@ internal static class KeyspaceCommand
 
                 response = await VerbCalls.CallAsync(
                     client, Rpcs.KeyspaceChanges, request, wait, isWrite: true, cancellationToken);
+            }
+
+            // The other settings may make the growth possible, and the growth makes automatic splits possible.
+            KeyspaceGrowth? growth = count is null ? null : new(client, updated, wait);
+            if (growth is not null) { response = await growth.BeginAsync(given, cancellationToken); }
+            if (splitting is not null)
+            {
+                var change = new KeyspaceAutoSplitRequest { Name = updated, AutoSplit = splitting };
+                response = await VerbCalls.CallAsync(
+                    client, Rpcs.KeyspaceAutoSplit, change, wait, isWrite: true, cancellationToken);
+            }
+
+            if (growth is not null)
+            {
+                TimeSpan limit = parsed.GetResult(timeout) is { Implicit: false } ? wait : TimeSpan.MaxValue;
+                await growth.WaitAsync(limit, parsed.InvocationConfiguration.Error, cancellationToken);
             }
 
             Tell(parsed, format, response!, $"keyspace {updated} updated");

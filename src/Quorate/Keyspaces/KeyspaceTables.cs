@@ -37,7 +37,8 @@ internal static class KeyspaceTables
 
         IEnumerable<string> splits = response.Keyspaces.Select(static k => AutoSplitOptions.Cell(k.AutoSplit));
         rows = [.. Table.WithColumn(rows, "AUTO-SPLIT", splits)];
-        Table.Write(output, Table.WithColumn(rows, "LABEL", response.Keyspaces.Select(static k => k.Label)));
+        rows = Table.WithColumn(rows, "LABEL", response.Keyspaces.Select(static k => k.Label));
+        Table.Write(output, Table.WithColumn(rows, "GROWTH", response.Keyspaces.Select(KeyspaceGrowth.Progress)));
     }
 
     /// <summary>A line for each keyspace and endpoint.</summary>

@@ -54,7 +54,7 @@ public sealed class KindSplitTests
         await cluster.RunAsync(
             "keyspace update redis --split-bytes 3GB", "keyspace update redis --split-bytes-per-second 0",
             $"{Create} off --shards 2 --auto-split off", $"{Create} cache --shards 2 --maxmemory 9mb", $"{Create} one");
-        await IsRefusedAsync("keyspace update one --auto-split on", "created with several shards");
+        await IsRefusedAsync("keyspace update one --auto-split on", "add --shards");
         await IsRefusedAsync("keyspace update cache --auto-split on", "cache");
         await IsRefusedAsync("keyspace update none --auto-split on", "not found");
         await IsRefusedAsync("keyspace update redis --split-bytes 512", "at least 1MB");

@@ -96,6 +96,7 @@ internal static class DataRoutes
         ["Keyspaces/Copies"] = (Need.ClusterRoot, Other),
         ["Keyspaces/Label"] = (Need.ClusterRoot, Other),
         ["Keyspaces/Sites"] = (Need.ClusterRoot, Other),
+        ["Keyspaces/Grow"] = (Need.ClusterRoot, """{"name":"team","shards":1}"""),
         ["Keyspaces/AutoSplit"] = (Need.ClusterRoot, """{"name":"team","auto_split":{"off":true}}"""),
         ["Keyspaces/Split"] = (Need.ClusterRoot, """{"shard":"2","slot":1}"""),
         ["Restores/Begin"] = (Need.ClusterRoot, "{}"),

@@ -45,7 +45,7 @@ public static class AccessRules
             KvCommand.AccessKeySet set when set.Key.User == caller.User => KvRefusal.None,
             KvCommand.Compact or KvCommand.Auth or KvCommand.MemberUpdate or KvCommand.Alarm
                 or KvCommand.KeyspaceSetLimits or KvCommand.KeyspaceSites
-                or KvCommand.KeyspaceLabel or KvCommand.KeyspaceAutoSplit
+                or KvCommand.KeyspaceLabel or KvCommand.KeyspaceAutoSplit or KvCommand.KeyspaceGrow
                 or KvCommand.KeyspaceCreate or KvCommand.KeyspaceUpdate or KvCommand.KeyspaceTell or KvCommand.KeyspaceDelete or KvCommand.KeyspaceCopies or KvCommand.ShardSplit or KvCommand.MemberSetMode => CheckRoot(user),
             _ => Denied(user is null || !new Judge(store, user).Allows(command)),
         };

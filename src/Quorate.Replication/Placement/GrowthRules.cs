@@ -1,0 +1,75 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>Decides whether a keyspace may get more shards now, and says why not. See Splits.md.</summary>
+public static class GrowthRules
+{
+    private const string NoQuota =
+        "the keyspace needs as much room below its quota as its largest shard takes; raise --quota-bytes";
+
+    /// <summary>Returns why a growth must not begin; null if it may.</summary>
+    /// <param name="report">The map and the members.</param>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="rewritesRows">True if all its rows will be written again.</param>
+    public static string? Objection(PlacementReport report, Keyspace keyspace, bool rewritesRows)
+    {
+        ArgumentNullException.ThrowIfNull(report);
+        ArgumentNullException.ThrowIfNull(keyspace);
+        long[] sizes = SizesOf(report.Held(), keyspace);
+        return LacksQuota(keyspace, sizes) ? NoQuota : DiskShortage(report, keyspace, rewritesRows ? sizes[0] : 0);
+    }
+
+    /// <summary>Returns what the next step of a growth waits for; null if nothing.</summary>
+    public static string? Obstacle(PlacementReport report, Keyspace keyspace)
+    {
+        ArgumentNullException.ThrowIfNull(report);
+        ArgumentNullException.ThrowIfNull(keyspace);
+        if (DiskShortage(report, keyspace, bytes: 0) is { } shortage) { return shortage; }
+        Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report.Current().Held();
+        long[] sizes = SizesOf(held, keyspace);
+        if (keyspace is { DataRole.IsWhole: true, ConvertedPercent: < 100 })
+        {
+            return IsNearQuota(keyspace, sizes[0]) ? NoQuota : null;
+        }
+
+        // A split ends only when every voter has done its part.
+        if (HoldersOf(report, keyspace).FirstOrDefault(static member => !member.IsHeard) is { } silent)
+        {
+            return $"member {silent.Node.Value:x} is unreachable; start or remove it";
+        }
+
+        return keyspace.Splitting is not null ? null
+            : LacksQuota(keyspace, sizes) ? NoQuota
+            : keyspace.QuotaBytes > 0 && !keyspace.Shards.All(held.ContainsKey) ? "a new shard has yet to be measured"
+            : !IsSettled(report.Table, keyspace) ? "replicas are moving"
+            : held.Keys.Any(shard => shard.Value >= report.Keyspaces.Next.Value)
+                ? "a member has a shard that a recovery has lost from the map; see 'quorate shard split'"
+            : null;
+    }
+
+    /// <summary>True if more rewritten rows could make the quota refuse the writes of clients.</summary>
+    internal static bool IsNearQuota(Keyspace keyspace, long bytes) =>
+        keyspace.QuotaBytes > 0 && bytes >= keyspace.QuotaBytes - (keyspace.QuotaBytes / 16);
+
+    /// <summary>True if no replica of the keyspace comes or goes.</summary>
+    internal static bool IsSettled(PlacementTable table, Keyspace keyspace) =>
+        keyspace.Shards.All(shard => table.Find(shard) is { } placed && placed.Wanted.SequenceEqual(placed.Members));
+
+    // Both halves of a split count the files of the whole until they have rewritten them.
+    private static bool LacksQuota(Keyspace keyspace, long[] sizes) => IsNearQuota(keyspace, sizes.Sum() + sizes.Max());
+
+    private static string? DiskShortage(PlacementReport report, Keyspace keyspace, long bytes) =>
+        HoldersOf(report, keyspace).FirstOrDefault(member => member is { IsHeard: true, Load: { TotalBytes: > 0 } load }
+            && new MemberDisk(load.TotalBytes, load.FreeBytes - bytes, member.RefusesWrites).Level == SpaceLevel.Scarce)
+            is { } full
+            ? $"member {full.Node.Value:x} has too little free disk space"
+                + (bytes > 0 ? " for a second copy of the keyspace" : "") + "; free some, or move its replica"
+            : null;
+
+    private static long[] SizesOf(Dictionary<ShardId, (NodeId Leader, long Bytes)> held, Keyspace keyspace) =>
+        [.. keyspace.Shards.Select(shard => held.GetValueOrDefault(shard).Bytes)];
+
+    private static IEnumerable<NodeFacts> HoldersOf(PlacementReport report, Keyspace keyspace) => report.Nodes.Where(
+        member => keyspace.Shards.Any(shard => report.Table.Find(shard)?.On(member.Node)?.Part == ReplicaPart.Voter));
+}

@@ -1,0 +1,32 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+using Quorate.StateMachines.KeyValue;
+
+namespace Quorate.Simulation;
+
+/// <summary>
+/// An operator converts unsharded keyspaces, and sometimes asks for another number of shards meanwhile. It needs
+/// <see cref="SimOptions.ClusterGroup"/>. The cluster settles only once they have their shards.
+/// </summary>
+public sealed record Conversions : SimFault
+{
+    /// <summary>The mean time between two requests.</summary>
+    public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(2);
+
+    /// <inheritdoc/>
+    public override ImmutableArray<string> Rows => [];
+
+    internal override void Start(SimCluster cluster, Prng random, long end) =>
+        Every(cluster, random, Interval, end, () =>
+        {
+            Keyspace[] unsharded =
+            [
+                .. cluster.LeaderOf(ShardId.Cluster)?.Core?.Keyspaces.All.Where(
+                    one => one.DataRole.IsWhole && cluster.Options.Kinds.Find(one.Machine)?.Slots is not null) ?? [],
+            ];
+            if (unsharded.Length == 0) { return; }
+            string name = unsharded[random.Below(unsharded.Length)].Name;
+            var grow = new KvCommand.KeyspaceGrow(name, Shards: 2 + random.Below(3));
+            AnyNode(cluster, random).Do(core => SimCluster.Propose(core, grow, static _ => { }));
+        });
+}
