@@ -35,11 +35,15 @@ internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random)
         get
         {
             if (node.Core?.Keyspaces is not { } keyspaces) { return KeyspaceList.Empty; }
+            if (HeldMap is { } held) { return held; }
             if (!HasOldMap || cluster.IsHealed) { return keyspaces; }
             if (!ReferenceEquals(_old.Of, keyspaces)) { _old = (keyspaces, new(keyspaces.Next, keyspaces.All.Select(Changed))); }
             return _old.List;
         }
     }
+
+    /// <summary>An earlier map that its door still sees, as if the node lagged behind the cluster's group.</summary>
+    public KeyspaceList? HeldMap { get; set; }
 
     /// <summary>True if its doors take two groups of a keyspace for each other, as if slots had moved since they looked.</summary>
     public bool HasOldMap { get; init; }

@@ -70,6 +70,28 @@ public sealed class KafkaTransactionTests(ITestOutputHelper output)
         Assert.Equal("ok\n", Tool.Run(python, [script, kafka.Brokers]).Succeeded());
     }
 
+    // This is a part of the soak.
+    [Fact]
+    public async Task Sharded_transactions_are_whole_while_their_keyspace_is_converted()
+    {
+        (string python, string newerPython) = (KafkaCluster.FindPython(), KafkaCluster.FindNewerPython());
+        using var kafka = new KafkaCluster(3);
+        string[] topics = ["librdkafka", "kafka-python"];
+        foreach (string topic in topics)
+        {
+            Tool.Run(python, [KafkaCluster.Script("groups.py"), "create", kafka.Brokers, topic, "3"]).Succeeded();
+        }
+
+        using var librdkafka = new RunningTool(python, KafkaCluster.Script("counter.py"), kafka.Brokers, topics[0]);
+        using var kafkaPython =
+            new RunningTool(newerPython, KafkaCluster.Script("counter_kafka_python.py"), kafka.Brokers, topics[1]);
+        RunningTool[] counters = [librdkafka, kafkaPython];
+        await WaitForCommitsAsync(counters, round: 0);
+        kafka.Administer("keyspace update kafka --shards 4 --timeout 100");
+        await WaitForCommitsAsync(counters, round: 1);
+        StopAndDemandNumbers(kafka, counters, topics);
+    }
+
     private static async Task WaitForCommitsAsync(RunningTool[] counters, int round)
     {
         const int Each = 20; // Transactions between two faults.

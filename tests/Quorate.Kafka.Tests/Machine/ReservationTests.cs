@@ -207,6 +207,18 @@ public sealed class ReservationTests
         Assert.Equal("0:b", Log());
     }
 
+    [Fact]
+    public void A_conversion_moves_a_reserved_partition_when_its_transaction_ends()
+    {
+        uint old = _shard.PartitionOf("t");
+        Action commit = Reserve(commits: true);
+        _shard.ConvertRows();
+        Assert.Equal((1, ""), (Append("b"), Log()));
+        commit();
+        Assert.NotEqual(old, _shard.PartitionOf("t"));
+        Assert.Equal("0:a 1:b", Log());
+    }
+
     private static ReadOnlyMemory<byte> Part(int partition, params string[] values) => new CommitPart(
         StreamCaller.Nobody,
         [

@@ -17,7 +17,7 @@ internal sealed class ShardsHarness
 {
     public ShardsHarness(int count = 3)
     {
-        First = new(SlotRange.Part(0, count));
+        First = new(count == 1 ? default : SlotRange.Part(0, count));
         Others =
         [
             .. Enumerable.Range(1, count - 1).Select(i => SlotRange.Part(i, count))
@@ -120,8 +120,8 @@ internal sealed class ShardsHarness
         var child = new StreamsHarness(slots with { First = slot }) { Clock = parent.Clock };
         ISlotLayout layout = KafkaKind.Machine.Slots!;
         Assert.True(parent.Machine.CanSplit(slot));
-        foreach ((byte[] key, byte[] value) in parent.Store.Records.Where(row => layout.SlotOf(row.Key) >= slot)
-            .ToArray().Concat(parent.Machine.Split(slot, parent.Store)))
+        foreach ((byte[] key, byte[] value) in parent.Machine.Split(slot, parent.NextEntry(), parent.Store)
+            .Concat(parent.Store.Records.Where(row => layout.SlotOf(row.Key) >= slot)))
         {
             child.Store.Put(key, value);
         }
@@ -134,7 +134,7 @@ internal sealed class ShardsHarness
     }
 
     private StreamsHarness ShardOf(uint number) =>
-        Others.Single(other => other.Slots.Contains(PartitionSlots.SlotOf(number))).Shard;
+        Others.Count == 0 ? First : Others.Single(other => other.Slots.Contains(PartitionSlots.SlotOf(number))).Shard;
 
     // One command for each partition.
     private StreamError[] Send(TransactionTurn turn, Action<ByteWriter, ulong, TransactionTurn> write) =>

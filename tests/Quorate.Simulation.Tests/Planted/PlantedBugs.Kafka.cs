@@ -49,6 +49,47 @@ internal static partial class PlantedBugs
             new Edit("FetchApi.ServeAsync", "if (attempt.IsBehind && level == ReadLevel.Local)",
                 "if (attempt.IsBehind && level != ReadLevel.Local)")) { Scenario = "kafka" },
         new("kafka-a-group-is-where-the-node-thinks", 0, "OffsetFetchApi.ReadUnlockedAsync", "ReadAsync(ReadLevel.Linearizable,", "ReadAsync(ReadLevel.Local,") { Scenario = "late-requests" },
+        .. InKafkaConversions.Select(static bug => bug.Test is not null ? bug
+            : bug with { Scenario = "kafka-shards", From = Math.Max(bug.From, 100_000_000) }),
+    ];
+
+    private static ImmutableArray<PlantedBug> InKafkaConversions =>
+    [
+        new("kafka-conversion-mirrors-no-batch", 0, "MirroringStore.Put",
+            "if (IsMirrored(key)) { store.Put(StreamRows.Slotted(key), head, tail); }", ""),
+        new("kafka-conversion-skips-a-row-between-steps", 0, "PartitionCopy.ReadRows",
+            "StreamRows.NumberIn(rows.Key)", "StreamRows.NumberIn(rows.Key) + 1"),
+        new("kafka-conversion-hides-a-partition-from-its-transaction", 0, "TransactionEnd.Do",
+            "transaction = state.Conversion.Current(state.Store, transaction);", ""),
+        new("kafka-conversion-opens-no-turn", 0, "FirstSplit.OpenTurnOf", "(open.Turn, true)", "(0, true)"),
+        new("kafka-conversion-lets-an-old-map-read", 0, "PartitionViews.OpenAsync",
+            "ShardSlots.Read(firstShard) is null", "firstShard is not null"),
+        new("kafka-conversion-mirrors-no-retention", 0, "MirroringStore.DeleteRange",
+            "IsMirrored(lower)", "lower.IsEmpty")
+        {
+            Test = InKafkaTest(
+                "Machine.ConversionTests.A_converting_keyspace_behaves_like_one_that_is_left_alone",
+                "the simulated topics keep all records"),
+        },
+        new("kafka-conversion-loses-timers", 0, "FirstSplit.Apply", ".. TimersOfPartitions(store),", "")
+        {
+            Test = InKafkaTest(
+                "Machine.ConversionTests.Records_and_producers_expire_in_the_new_shard", "no run lasts a day"),
+        },
+        new("kafka-conversion-ignores-a-reservation", 0, "Conversion.TryCopy",
+            " && Reservation.Find(state.Store, number) is null", "")
+        {
+            Test = InKafkaTest(
+                "Machine.ReservationTests.A_conversion_moves_a_reserved_partition_when_its_transaction_ends",
+                "a partition has to move and be read between a Prepare and its Settle"),
+        },
+        new("kafka-conversion-lets-an-old-map-commit", 0, "KafkaKeyspace.TryGetShape",
+            "sharded is { IsConverted: false }", "sharded is not { IsConverted: true }")
+        {
+            Test = InKafkaTest(
+                "Door.ConvertedDoorTests.A_member_with_an_old_map_acknowledges_nothing_that_the_new_shard_lacks",
+                "the first shard's leader sends the markers a moment later"),
+        },
     ];
 
     private static ImmutableArray<PlantedBug> InKafkaGroups =>
@@ -89,4 +130,7 @@ internal static partial class PlantedBugs
                 "a commit has to arrive after its member has revoked the partition and the next owner has committed"),
         },
     ];
+
+    private static OtherTest InKafkaTest(string method, string reason) =>
+        new(KafkaTests, $"Quorate.Kafka.Tests.{method}", reason);
 }

@@ -8,6 +8,10 @@ public sealed class KafkaSeedTests
     [Fact]
     public void Transactions_across_keyspaces_guard_offsets_and_follow_hashes() => Sweep.Run("kafka-shards", [31]);
 
+    [Fact]
+    [Trait("Category", "Long")]
+    public void A_keyspace_becomes_sharded_under_faults() => Sweep.Run("kafka-shards", [100_000_000, 100_000_001]);
+
     [Theory]
     [InlineData("kafka", 4)]
     [InlineData("kafka-shards", 4)]

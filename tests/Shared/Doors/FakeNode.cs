@@ -95,6 +95,8 @@ internal sealed class FakeNode : INodeClient
     /// <summary>The members that this node has no connection to.</summary>
     public ImmutableArray<NodeId> Disconnected { get; set; } = [];
 
+    public ImmutableSortedSet<NodeId> GivenUpMembers { get; set; } = [];
+
     public bool IsConnectedTo(NodeId member) => !Disconnected.Contains(member);
 
     /// <summary>Writes wait for it before anything happens, or for the caller to give up.</summary>
@@ -264,6 +266,19 @@ internal sealed class FakeNode : INodeClient
                 _machine.ApplyTimer(_applied, Clock, FeatureLevel.Newest, _store);
                 _machine.Finish(_store);
             }
+        }
+
+        foreach (Action published in _published.Keys) { published(); }
+    }
+
+    /// <summary>Applies an entry of the host, such as a step of a split.</summary>
+    public void ApplyAsHost(Action<IStateMachine, CommittedCommand, IStoreWriter> apply)
+    {
+        lock (_gate)
+        {
+            _applied = _applied.Next;
+            apply(_machine, new(_applied, Stamp, [], Clock, Voters), _store);
+            _machine.Finish(_store);
         }
 
         foreach (Action published in _published.Keys) { published(); }

@@ -13,12 +13,14 @@ namespace Quorate.Fixtures;
 internal sealed class StreamsHarness
 {
     private readonly SlotRange _slots;
+    private readonly int _rowsPerStep;
     private ulong _index;
 
     /// <param name="slots">The slots of a shard in a sharded keyspace.</param>
-    public StreamsHarness(SlotRange slots = default)
+    /// <param name="rowsPerStep">The size of a conversion's steps.</param>
+    public StreamsHarness(SlotRange slots = default, int rowsPerStep = KafkaMachine.DefaultRowsPerStep)
     {
-        _slots = slots;
+        (_slots, _rowsPerStep) = (slots, rowsPerStep);
         Machine = new KafkaMachine();
         Store = new CheckedStore(Machine);
         Restart();
@@ -45,10 +47,19 @@ internal sealed class StreamsHarness
         var command = new ByteWriter();
         write(command);
         var reply = new ByteWriter();
-        HybridTime time = HybridTime.FromUnixMilliseconds(Time);
-        Machine.Apply(new(new LogIndex(++_index), time, command.Written, Clock) { Level = Level }, Store, reply);
+        Machine.Apply(NextEntry(command.Written), Store, reply);
         Machine.Finish(Store);
         return reply.ToArray();
+    }
+
+    public CommittedCommand NextEntry(ReadOnlySpan<byte> payload = default) =>
+        new(new LogIndex(++_index), HybridTime.FromUnixMilliseconds(Time), payload, Clock) { Level = Level };
+
+    /// <summary>Applies a step of the conversion to a sharded keyspace.</summary>
+    public void ConvertRows()
+    {
+        Machine.ConvertRows(NextEntry(), Store);
+        Machine.Finish(Store);
     }
 
     /// <summary>Does what is due, as the host does.</summary>
@@ -67,7 +78,7 @@ internal sealed class StreamsHarness
     /// <summary>What a replica does that starts anew with this store.</summary>
     public void Restart()
     {
-        Machine = new KafkaMachine();
+        Machine = new KafkaMachine(rowsPerStep: _rowsPerStep);
         Machine.Hold(_slots);
         Machine.Open(Store);
     }

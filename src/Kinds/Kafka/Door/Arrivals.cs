@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.Doors.Common;
+using Quorate.Kafka.Machine;
 using Quorate.Node;
 
 namespace Quorate.Kafka.Door;
@@ -11,6 +12,9 @@ namespace Quorate.Kafka.Door;
 internal sealed class Arrivals(INodeClient node, DoorScheduler scheduler, Func<IReadView, uint, long> nextOf)
     : ShardObserver(node, scheduler), IDisposable
 {
+    /// <summary>The end offset of a partition that has left its place. Its consumers must look it up again.</summary>
+    public const long Gone = long.MaxValue;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<uint, HashSet<IWatch>> _watches = [];
     private ShardChanges.Reader? _changes;
@@ -30,6 +34,9 @@ internal sealed class Arrivals(INodeClient node, DoorScheduler scheduler, Func<I
 
     /// <summary>Finds out which partitions change. Default: null, all watched ones are read after each entry.</summary>
     public Func<ShardId, ShardChanges.Reader?>? Follow { get; init; }
+
+    /// <summary>Returns a test for the partitions that have left their places. Default: null, none does.</summary>
+    public Func<IReadView, Predicate<uint>?>? FindGone { get; init; }
 
     /// <summary>Adds a watch. Records may have just come, so <see cref="Check"/> must follow.</summary>
     public void Add(IWatch watch)
@@ -59,7 +66,8 @@ internal sealed class Arrivals(INodeClient node, DoorScheduler scheduler, Func<I
     /// <summary>Shows the present state to new watches.</summary>
     public void Check(IEnumerable<IWatch> watches) => Look(view =>
     {
-        foreach (IWatch watch in watches) { watch.Show(view, nextOf(view, watch.Place.Partition)); }
+        Predicate<uint>? isGone = FindGone?.Invoke(view);
+        foreach (IWatch watch in watches) { watch.Show(view, EndOf(view, watch.Place.Partition, isGone)); }
     });
 
     /// <inheritdoc/>
@@ -80,17 +88,23 @@ internal sealed class Arrivals(INodeClient node, DoorScheduler scheduler, Func<I
         Look(view =>
         {
             uint[]? changed = _changes?.Take(view.AppliedIndex);
+            Predicate<uint>? isGone =
+                changed?.Contains(KafkaMachine.SomeTopic) == false ? null : FindGone?.Invoke(view);
+            if (isGone is not null) { changed = null; }
             lock (_gate) { changed ??= [.. _watches.Keys]; }
             foreach (uint partition in changed)
             {
                 IWatch[] watches;
                 lock (_gate) { watches = _watches.TryGetValue(partition, out HashSet<IWatch>? all) ? [.. all] : []; }
                 if (watches.Length == 0) { continue; }
-                long end = nextOf(view, partition);
+                long end = EndOf(view, partition, isGone);
                 foreach (IWatch watch in watches) { watch.Show(view, end); }
             }
         });
     }
+
+    private long EndOf(IReadView view, uint partition, Predicate<uint>? isGone) =>
+        isGone?.Invoke(partition) == true ? Gone : nextOf(view, partition);
 
     /// <summary>What a consumer waits for.</summary>
     /// <param name="Hub">What reports it; null if another member has the partition.</param>

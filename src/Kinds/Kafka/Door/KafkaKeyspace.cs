@@ -13,6 +13,7 @@ using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Groups;
+using Quorate.Kafka.Machine.Shards;
 using Quorate.Node;
 using Quorate.Node.Logging;
 using Quorate.Replication;
@@ -108,6 +109,18 @@ internal sealed class KafkaKeyspace(
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Gets <see cref="Sharded"/>. Returns false if only one of this member's map and its replica of the first shard
+    /// has seen the keyspace become sharded.
+    /// </summary>
+    public bool TryGetShape(out Keyspace? sharded)
+    {
+        sharded = Sharded;
+        if (sharded is { IsConverted: false }) { return true; }
+        using IReadView? view = ReadNow();
+        return view is not null && (ShardSlots.Read(view) is null) == (sharded is null);
     }
 
     /// <summary>The same keyspace as a client uses it: what comes by it is judged by who he is.</summary>

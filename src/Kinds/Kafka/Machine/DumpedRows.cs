@@ -23,6 +23,7 @@ internal static class DumpedRows
         [0x03, (byte)'t', ..] => !Topic.Read(StreamRows.TopicIn(row), value).Partitions.IsEmpty,
         [0x03, (byte)'o', .. var sequence] => sequence.Length == 8,
         [0x03, (byte)'r'] => value.Length == 4,
+        [0x03, (byte)'v'] => ConversionState.Read(value) is not null,
         [0x03, (byte)'w', ..] => value.Length == sizeof(ulong),
         [0x03, SchemaRows.Kind, ..] => SchemaRows.IsWellFormed(row, value),
         [0x03, _, ..] => true,
@@ -59,7 +60,7 @@ internal static class DumpedRows
             [0x02, _, _, (byte)'i', ..] => ProducerState.Read(value).Gap is not null,
             [0x02, _, _, (byte)'t', ..] => Segment.Read(value).ReleasedBytes > 0,
             [0x02, _, _, (byte)'p', ..] => Partition.Read(number: 0, value).QuotaLimit is not null,
-            [0x03, (byte)'d'] or [0x03, (byte)'k' or SchemaRows.Kind, ..] => true,
+            [0x03, (byte)'d' or (byte)'v'] or [0x03, (byte)'k' or SchemaRows.Kind, ..] => true,
             [0x03, (byte)'t', ..] =>
                 Topic.Read(StreamRows.TopicIn(row), value).Settings.ContainsKey(TopicHash.SettingName),
             _ => false,
@@ -86,8 +87,15 @@ internal static class DumpedRows
         return needsKafka4 ? FeatureLevel.Kafka4 : FeatureLevel.First;
     }
 
+    /// <summary>Adapts the rows of a restored shard.</summary>
+    public static void CompleteRestore(IStoreWriter store)
+    {
+        TopicSync.CompleteRestore(store);
+        Conversion.CompleteRestore(store);
+    }
+
     // Only the rows of a partition lie outside slot 0.
     private static bool IsInSlot(int slot, byte kind, ReadOnlySpan<byte> rest) =>
-        slot == 0 || ("bikptwx"u8.Contains(kind) && rest.Length >= 4
+        slot == 0 || (StreamRows.PartitionKinds.Contains(kind) && rest.Length >= 4
             && PartitionSlots.SlotOf(BinaryPrimitives.ReadUInt32BigEndian(rest)) == slot);
 }

@@ -13,12 +13,13 @@ public static class KafkaKind
     public static MachineKind Machine { get; } = WithListeners(static _ => null);
 
     /// <summary>The kind, with machines that report their changes to the listener of their shard.</summary>
-    public static MachineKind WithListeners(Func<ShardId, PartitionListener?> listeners) =>
-        new(4, "kafka", FeatureLevel.KafkaKeyspaces, (shard, _) => new KafkaMachine(listeners(shard)))
+    public static MachineKind WithListeners(
+        Func<ShardId, PartitionListener?> listeners, int rowsPerStep = KafkaMachine.DefaultRowsPerStep) =>
+        new(4, "kafka", FeatureLevel.KafkaKeyspaces, (shard, _) => new KafkaMachine(listeners(shard), rowsPerStep))
         {
             AccessRows = new AclRows(),
             Dumps = new RecordDumpContent(
-                new ShardSlots(), DumpedRows.IsWellFormed, TopicSync.CompleteRestore, DumpedRows.LevelOf),
+                new ShardSlots(), DumpedRows.IsWellFormed, DumpedRows.CompleteRestore, DumpedRows.LevelOf),
             Slots = new ShardSlots(),
             LockTitle = LockTitles.Of,
             ShardedLevel = FeatureLevel.ShardedKafka,

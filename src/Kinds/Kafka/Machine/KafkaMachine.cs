@@ -32,12 +32,20 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     /// <summary>Tells a <see cref="PartitionListener"/> that a topic was created, changed or deleted.</summary>
     public const uint SomeTopic = uint.MaxValue;
 
+    /// <summary>The number of rows that a step of a conversion copies. Each KiB counts as another row.</summary>
+    public const int DefaultRowsPerStep = 1000;
+
     private readonly StreamState _state;
+    private readonly int _rowsPerStep;
 
     /// <summary>Makes it; to be opened.</summary>
     /// <param name="listener">Learns which partitions change. Default: null, there is none.</param>
-    public KafkaMachine(PartitionListener? listener = null) =>
-        _state = new StreamState(Users, () => TransactionBook.HasLocks, listener);
+    /// <param name="rowsPerStep">The size of a conversion's steps, which must be the same on all replicas.</param>
+    public KafkaMachine(PartitionListener? listener = null, int rowsPerStep = DefaultRowsPerStep) =>
+        (_state, _rowsPerStep) = (new StreamState(Users, () => TransactionBook.HasLocks, listener), rowsPerStep);
+
+    /// <inheritdoc/>
+    public int ConvertedPercent => _state.IsUnsharded ? _state.Conversion.Percent : 100;
 
     /// <inheritdoc/>
     protected override long? OwnDeadline => _state.Agenda.Next;
@@ -56,7 +64,7 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     protected override void CompleteRestore(IStoreWriter store)
     {
         store.DeleteRange(StreamRows.Brokers, StreamRows.BrokersEnd);
-        TopicSync.CompleteRestore(store);
+        DumpedRows.CompleteRestore(store);
     }
 
     /// <inheritdoc/>
@@ -69,13 +77,18 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     protected override void TransactionApplied(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
         List<(uint Number, long First)>? released = _state.Partitions.TakeReleased(store, command.Index);
-        if (released is null || command.Level < FeatureLevel.FifthRelease) { return; }
-        _state.Level = command.Level;
-        _state.Begin(store, command.Index, command.Clock, command.StampedAt.UnixMilliseconds);
-        foreach ((uint number, long first) in released)
+
+        // A busy partition may be free of reservations only now, and never at a step of the conversion.
+        bool switches = _state.Conversion.Copy is { IsComplete: true } copy
+            && Reservation.Find(store, copy.Number) is null;
+        if ((released is null && !switches) || command.Level < FeatureLevel.FifthRelease) { return; }
+        Begin(command, store);
+        foreach ((uint number, long first) in released ?? [])
         {
             HeldRecords.Release(_state, _state.Partitions.Of(store, number), first);
         }
+
+        if (switches) { _state.Conversion.Step(_state, budget: 1); }
     }
 
     /// <inheritdoc/>
@@ -88,16 +101,14 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     /// <inheritdoc/>
     protected override void ResetOwn(in CommittedCommand command, IStoreWriter store, ByteWriter fences)
     {
-        _state.Level = command.Level;
-        _state.Begin(store, command.Index, command.Clock, command.StampedAt.UnixMilliseconds);
+        Begin(command, store);
         StreamReset.Apply(_state);
     }
 
     /// <inheritdoc/>
     protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
-        _state.Level = command.Level;
-        _state.Begin(store, command.Index, command.Clock, command.StampedAt.UnixMilliseconds);
+        Begin(command, store);
         _state.IsFull = RefusesWrites;
         if (_state.Sync.IsStale && _state.IsFirstOfSeveral) { ResyncShards.Begin(_state, highest: 0); }
         var reader = new ByteReader(command.Payload);
@@ -160,6 +171,14 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     public ReadOnlyMemory<byte> RowsOf(int slot) => StreamRows.Slot(slot);
 
     /// <inheritdoc/>
+    public void ConvertRows(in CommittedCommand command, IStoreWriter store)
+    {
+        if (ConvertedPercent == 100) { return; }
+        Begin(command, store);
+        _state.Conversion.Step(_state, _rowsPerStep);
+    }
+
+    /// <inheritdoc/>
     public void PrepareSplit(int slot, in CommittedCommand command, IStoreWriter store)
     {
         // A split needs no counts.
@@ -169,14 +188,31 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     public bool IsPreparing(int slot) => true;
 
     /// <inheritdoc/>
-    public bool CanSplit(int slot) => slot > _state.Slots.First && slot <= _state.Slots.Last;
+    public bool CanSplit(int slot) => _state.IsUnsharded
+        ? ConvertedPercent == 100 && slot == SlotRange.LowestSplit
+        : slot > _state.Slots.First && slot <= _state.Slots.Last;
 
     /// <inheritdoc/>
-    public bool MaySplit(IStoreReader store) => true;
+    public bool MaySplit(IStoreReader store) => KafkaKind.Machine.Slots!.MaySplit(store);
 
     /// <inheritdoc/>
     public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store) =>
         ShardSlots.Split(_state.Slots, slot, store);
+
+    /// <inheritdoc/>
+    public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, in CommittedCommand command, IStoreWriter store)
+    {
+        _state.Index = command.Index; // The listener hears of a change in this entry.
+        if (!_state.IsUnsharded) { return Split(slot, store); }
+        Begin(command, store);
+        return FirstSplit.Apply(_state);
+    }
+
+    private void Begin(in CommittedCommand command, IStoreWriter store)
+    {
+        _state.Level = command.Level;
+        _state.Begin(store, command.Index, command.Clock, command.StampedAt.UnixMilliseconds);
+    }
 
     private static byte NumberOf(ReadOnlySpan<byte> command, out ByteReader rest)
     {

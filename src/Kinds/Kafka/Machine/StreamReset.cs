@@ -55,7 +55,7 @@ public static class StreamReset
             foreach (uint number in topic?.Partitions.Where(state.Holds) ?? [])
             {
                 Empty(state, topic!, state.Partitions.Of(store, number));
-                kept.Add(number);
+                kept.Add(PartitionSlots.Slotted(number));
             }
         }
 
@@ -124,7 +124,7 @@ public static class StreamReset
         {
             ReadOnlySpan<byte> timer = key.AsSpan(StreamRows.Agenda.Length + sizeof(long));
             bool isOrphan = timer[0] is ProducerState.AgendaKind or Trimmer.PartitionAgenda
-                ? !kept.Contains(BinaryPrimitives.ReadUInt32BigEndian(timer[1..]))
+                ? !kept.Contains(PartitionSlots.Slotted(BinaryPrimitives.ReadUInt32BigEndian(timer[1..])))
                 : timer[0] == Group.AgendaKind && !store.TryGet([.. StreamRows.Group(""), .. timer[1..]], out _);
             if (isOrphan) { store.Delete(key); }
         }

@@ -27,6 +27,7 @@ namespace Quorate.Kafka.Machine;
 /// sync       03 'm'                             TopicSync
 /// recovery   03 'g'                             the number of given-up members at the last resynchronization, varuint
 /// resynced   03 'd'                             the shard's clock at its last resynchronization, varint
+/// conversion 03 'v'                             ConversionState
 /// registry   03 'S' ...                         see SchemaRows
 /// topic log  03 'o' sequence u64                TopicChange
 /// partition  02 0 0 'p' partition u32           Partition
@@ -73,6 +74,13 @@ internal static class StreamRows
 
     /// <summary>The row that says when a resynchronization last reached this shard.</summary>
     public static ReadOnlySpan<byte> ResyncedAt => [0x03, (byte)'d'];
+
+    /// <summary>The row of <see cref="ConversionState"/>.</summary>
+    public static ReadOnlySpan<byte> Conversion => [0x03, (byte)'v'];
+
+    /// <summary>The kinds of a partition's rows. <see cref="PartitionCopy"/> stores a position in this list.</summary>
+    public static ReadOnlySpan<byte> PartitionKinds =>
+        [PartitionKind, BatchKind, ProducerKind, SegmentKind, CompactionKind, OpenKind, AbortedKind];
 
     /// <summary>Where the outcomes of a slot's client ids begin.</summary>
     public static byte[] Outcomes(int slot) => [.. Slot(slot), (byte)'j'];
@@ -200,7 +208,25 @@ internal static class StreamRows
     /// <param name="first">The first one.</param>
     /// <param name="end">Behind the last one.</param>
     public static IEnumerable<(byte[] Lower, byte[] Upper)> AllOf(uint first, uint end) =>
-        new[] { PartitionKind, BatchKind, ProducerKind, SegmentKind, CompactionKind, OpenKind, AbortedKind }.Select(kind => (OfPartition(kind, first, more: 0), OfPartition(kind, end, more: 0)));
+        PartitionKinds.ToArray().Select(kind => (OfPartition(kind, first, more: 0), OfPartition(kind, end, more: 0)));
+
+    /// <summary>A partition's rows of one kind, from an offset or a producer id on, and before an end offset.</summary>
+    public static (byte[] Lower, byte[] Upper) RangeOf(byte kind, uint partition, long from, long endOffset) => (
+        from == 0 ? OfPartition(kind, partition, more: 0) : Numbered(kind, partition, from),
+        kind == ProducerKind ? OfPartition(kind, partition + 1, more: 0) : Numbered(kind, partition, endOffset));
+
+    /// <summary>The partition that a row belongs to; null if it belongs to none.</summary>
+    public static uint? PartitionIn(ReadOnlySpan<byte> row) =>
+        row.Length >= BatchPrefixBytes && row[0] == 0x02 && PartitionKinds.Contains(row[PrefixBytes - 1])
+            ? BinaryPrimitives.ReadUInt32BigEndian(row[PrefixBytes..])
+            : null;
+
+    /// <summary>A partition's row under the number that <see cref="PartitionSlots.Slotted"/> gives it.</summary>
+    public static byte[] Slotted(ReadOnlySpan<byte> row) =>
+    [
+        .. OfPartition(row[PrefixBytes - 1], PartitionSlots.Slotted(PartitionIn(row)!.Value), more: 0),
+        .. row[BatchPrefixBytes..],
+    ];
 
     /// <summary>The row of an open transaction's first offset in a partition.</summary>
     public static byte[] Open(uint partition, long first) => Numbered(OpenKind, partition, first);

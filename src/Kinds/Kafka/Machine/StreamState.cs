@@ -20,7 +20,7 @@ internal sealed class StreamState(AuthBook users, Func<bool> hasLocks, Partition
     public IStoreWriter Store { get; private set; } = null!;
 
     /// <summary>The entry of the command.</summary>
-    public LogIndex Index { get; private set; }
+    public LogIndex Index { get; set; }
 
     /// <summary>The shard's clock, in milliseconds: for all that ends.</summary>
     public long Clock { get; private set; }
@@ -64,6 +64,12 @@ internal sealed class StreamState(AuthBook users, Func<bool> hasLocks, Partition
     /// <summary>What is to be done later.</summary>
     public Agenda Agenda { get; } = new(StreamRows.Agenda);
 
+    /// <summary>Prepares an unsharded keyspace for its first split.</summary>
+    public Conversion Conversion { get; } = new();
+
+    /// <summary>True if the shard is the only one of its keyspace.</summary>
+    public bool IsUnsharded => Slots.Last == 0;
+
     /// <summary>The slots that the shard was created with; the default in an unsharded keyspace.</summary>
     public SlotRange FirstSlots { get; set; }
 
@@ -80,7 +86,7 @@ internal sealed class StreamState(AuthBook users, Func<bool> hasLocks, Partition
     public TopicSync Sync { get; private set; }
 
     /// <summary>True if a partition, given its number, lies in the slots of this shard.</summary>
-    public bool Holds(uint partition) => Slots.Contains(PartitionSlots.SlotOf(partition));
+    public bool Holds(uint partition) => IsUnsharded || Slots.Contains(PartitionSlots.SlotOf(partition));
 
     /// <summary>Changes <see cref="Sync"/>.</summary>
     public void SetSync(TopicSync sync)
@@ -118,12 +124,13 @@ internal sealed class StreamState(AuthBook users, Func<bool> hasLocks, Partition
         Partitions.Open(store, Epoch.Number);
         Groups.Forget();
         Agenda.Open(store);
+        Conversion.Open(store);
     }
 
     /// <summary>A command begins.</summary>
     public void Begin(IStoreWriter store, LogIndex index, long clock, long time)
     {
-        (Store, Index, Clock, Time) = (store, index, clock, time);
+        (Store, Index, Clock, Time) = (Conversion.Mirror(store), index, clock, time);
         if (!_isEpochDue) { return; }
         _isEpochDue = false;
         NewEpoch.Enter(this);
@@ -136,7 +143,7 @@ internal sealed class StreamState(AuthBook users, Func<bool> hasLocks, Partition
     public void Finish(IStoreWriter store)
     {
         if (Topics.TakeChanged()) { listener?.Invoke(Index, KafkaMachine.SomeTopic); }
-        Partitions.Write(store, Index);
+        Partitions.Write(Conversion.Mirror(store), Index);
         Groups.Write(store);
         if (!IsHeadChanged) { return; }
         Head.Write(store);

@@ -9,11 +9,14 @@ namespace Quorate.Kafka.Simulation;
 /// <summary>Describes Kafka keyspaces to the simulator.</summary>
 internal static class KafkaSimKind
 {
+    private const int RowsPerConversionStep = 25; // Faults and writes should meet a partition that is half copied.
+
     public static SimKind Kind { get; } = new(KafkaKind.Machine, Idle(), Workload)
     {
         Shapes = ShardedKafkaScenario.Shapes,
         Parts = new SimKafkaParts(),
-        OnNode = static (_, node) => KafkaKind.WithListeners(shard => node.Shared<ShardChanges>().ListenerOf(shard)),
+        OnNode = static (_, node) =>
+            KafkaKind.WithListeners(shard => node.Shared<ShardChanges>().ListenerOf(shard), RowsPerConversionStep),
         Scenarios =
         [
             new(

@@ -33,6 +33,16 @@ internal static class ShardedKafkaScenario
     /// <summary>Returns the plan of a seed.</summary>
     public static SimPlan Plan(ulong seed)
     {
+        SimPlan plan = Sharded(seed);
+        return seed < ConversionPlans.FirstSeed || seed % 3 == 0 ? plan : plan with
+        {
+            Options = plan.Options with { KeyspaceGroups = 1 },
+            Faults = plan.Faults.Add(new Conversions { Interval = TimeSpan.FromSeconds(3) }),
+        };
+    }
+
+    private static SimPlan Sharded(ulong seed)
+    {
         var random = new Prng(seed ^ 0x5CAFCA);
         SimPlan plan = seed % 2 == 0 ? NarrowScenarios.Planner(seed) : KafkaScenario.Plan(seed);
         bool hasGroup = random.Chance(1, 3);

@@ -20,9 +20,10 @@ internal sealed class SimKafkaDoor
     {
         Cluster = cluster;
         IsSharded = cluster.Options.KeyspaceGroups > 1 || cluster.Created.Find(shard) is { IsSpread: true };
+        MayBeSharded = IsSharded || cluster.Seed >= ConversionPlans.FirstSeed;
         Prng random = cluster.StreamFor($"kafka {shard}");
         Servers = [.. cluster.Nodes.Select(node => new SimKafkaServer(cluster, node, shard, random.Split((ulong)node.Index), this))];
-        if (IsSharded) { Every(LeaderJobs.Interval, static server => server.KeepShards()); }
+        if (MayBeSharded) { Every(LeaderJobs.Interval, static server => server.KeepShards()); }
         Every(QuietGroups.Interval, static server => server.KeepSessions());
     }
 
@@ -31,8 +32,11 @@ internal sealed class SimKafkaDoor
     /// <summary>By position of the node.</summary>
     public ImmutableArray<SimKafkaServer> Servers { get; }
 
-    /// <summary>True if the keyspace has several shards.</summary>
-    public bool IsSharded { get; }
+    /// <summary>True if the keyspace has several shards, or has been asked to get them.</summary>
+    public bool IsSharded { get; set; }
+
+    /// <summary>False if the keyspace keeps one shard throughout the run.</summary>
+    public bool MayBeSharded { get; }
 
     private void Every(TimeSpan time, Action<SimKafkaServer> step) => Cluster.After((long)time.TotalMicroseconds, () =>
     {
@@ -51,6 +55,7 @@ internal sealed class SimKafkaServer(SimCluster cluster, SimNode node, ShardId s
     : SimDoorServer(node, shard)
 {
     private const int MostRequestBytes = 1024 * 1024;
+    private const long LongestMapLagMicros = 2_000_000;
 
     private KafkaKeyspace? _keyspace;
     private LeaderJobs? _jobs;
@@ -58,7 +63,17 @@ internal sealed class SimKafkaServer(SimCluster cluster, SimNode node, ShardId s
     /// <summary>Runs a step of the door's background task. Call it only within <see cref="SimNode.Do"/>.</summary>
     public void KeepShards()
     {
-        if (TryOpen() is { } door) { door.Step(() => _jobs!.StartDue(CancellationToken.None)); }
+        if (TryOpen() is not { } door) { return; }
+        Keyspace? map = door.Keyspaces.Find(_keyspace!.Name);
+        doors.IsSharded |= map is { IsSpread: true } or { WantedShards: > 0 };
+        if (map is { IsSpread: false, WantedShards: > 0 } && door.HeldMap is null && !cluster.IsHealed
+            && random.Chance(1, 8))
+        {
+            door.HeldMap = door.Keyspaces;
+            cluster.After(random.Between(0, LongestMapLagMicros), () => door.HeldMap = null);
+        }
+
+        door.Step(() => _jobs!.StartDue(CancellationToken.None));
     }
 
     /// <summary>The same for the task that keeps the sessions of group members.</summary>
@@ -77,7 +92,7 @@ internal sealed class SimKafkaServer(SimCluster cluster, SimNode node, ShardId s
             Quiet = new(door, door, keyspace.Shard),
         };
         door.Supervisor = new(new SimDoorLog(cluster, Node, door), door);
-        if (!doors.IsSharded) { return door; }
+        if (!doors.MayBeSharded) { return door; }
         door.ShardCalls = new SimShardCalls(cluster, Node, door, doors.Servers, life.Split(1));
         _jobs = new(
             door, door, CompletionJob.TaskName, _ => _keyspace.Sharded is { } sharded ? [sharded.Shard] : [],

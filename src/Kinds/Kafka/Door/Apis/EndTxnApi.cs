@@ -19,9 +19,11 @@ internal static class EndTxnApi
         call.Session.AwaitedOffsets = null;
         var command = new ByteWriter();
         long heard = call.Session.Heard.Of(producer);
+        bool needsOneShard = request.Commits && CommitOrder.ReliesOnOneShard(call.Session.Keyspace);
         bool isReady = !request.Commits || await CommitOrder
             .BeginAsync(call.Session.Keyspace, id, command, call.Session.Gone).ConfigureAwait(false);
         EndTransaction.Write(command, id, producer, epoch, heard, request.Commits);
+        if (needsOneShard) { EndTransaction.RequireOneShard(command); }
         StreamError[] errors = [StreamError.CoordinatorNotAvailable];
         if (isReady) { errors = await TransactionCalls.AskAsync(call, id, producer, command).ConfigureAwait(false); }
         if (errors[0] == StreamError.None

@@ -187,7 +187,9 @@ internal sealed class KafkaPlanner : IShardPlanner
             new(shard.Key, new CommitPart(caller, [.. shard.Select(static one => one.Item.Step)]).Encode())
             {
                 Rank = shard.Any(static one => one.Item.Step.Record is not null) ? PartRank.Appends : PartRank.Ordinary,
-                Slot = shard.First().Item.Slot, // After a split, the coordinator still has this slot.
+
+                // After a split, the coordinator still has this slot. An unsharded keyspace keeps outcomes in slot 0.
+                Slot = request.Keyspace.IsSpread ? shard.First().Item.Slot : 0,
             },
             [.. shard.Select(static one => one.Index).Where(position => position < conditions)],
             [.. shard.Select(one => one.Index - conditions).Where(static position => position >= 0)]))];
@@ -196,6 +198,7 @@ internal sealed class KafkaPlanner : IShardPlanner
     // The topic is null for a change topic, and the hash is null unless the request names one.
     private readonly record struct AskedStep(CommitStep Step, Topic? Topic, Partitioner? Hash)
     {
-        public int Slot => Step.Record is null ? 0 : PartitionSlots.SlotOf(Topic!.Partitions[Step.Partition]);
+        public int Slot =>
+            Step.Record is null ? 0 : PartitionSlots.SlotOf(PartitionSlots.Slotted(Topic!.Partitions[Step.Partition]));
     }
 }

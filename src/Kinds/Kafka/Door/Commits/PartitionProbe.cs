@@ -33,7 +33,8 @@ internal static class PartitionProbe
         question.U8(End);
         question.U32(partition);
         ReadOnlyMemory<byte> answer = await shards
-            .AskAsync(ShardOf(keyspace, partition), question.WrittenMemory, isLinearizable).ConfigureAwait(false);
+            .AskAsync(PartitionSlots.ShardOf(keyspace, partition), question.WrittenMemory, isLinearizable)
+            .ConfigureAwait(false);
         return new ByteReader(answer.Span).VarInt();
     }
 
@@ -45,7 +46,7 @@ internal static class PartitionProbe
     {
         var fits = new HashSet<KeyHashes>();
         foreach (IGrouping<ShardId, (int Index, uint Item)> shard in
-            topic.Partitions.Index().GroupBy(one => ShardOf(keyspace, one.Item)))
+            topic.Partitions.Index().GroupBy(one => PartitionSlots.ShardOf(keyspace, one.Item)))
         {
             var question = new ByteWriter();
             question.U8(Keys);
@@ -73,7 +74,7 @@ internal static class PartitionProbe
         var question = new ByteReader(bytes);
         var answer = new ByteWriter();
         byte kind = question.U8();
-        if (kind == End && question.U32() is var partition && Holds(view, partition))
+        if (kind == End && PartitionSlots.Current(view, question.U32()) is var partition && Holds(view, partition))
         {
             answer.VarInt(EndOf(view, partition));
         }
@@ -84,9 +85,6 @@ internal static class PartitionProbe
 
         return question.AtEnd ? answer.ToArray() : null;
     }
-
-    private static ShardId ShardOf(Keyspace keyspace, uint partition) =>
-        keyspace.ShardOf(PartitionSlots.SlotOf(partition));
 
     private static bool Holds(IReadView view, uint partition) =>
         PartitionSlots.SlotOf(partition) <= (ShardSlots.Read(view)?.Last ?? SlotRange.Count);
@@ -105,7 +103,7 @@ internal static class PartitionProbe
         (ByteWriter batches, ByteWriter unpacked) = (new(), new());
         for (int sampled = 0; question.Remaining > 0;)
         {
-            (int index, uint number) = (question.Count(int.MaxValue), question.U32());
+            (int index, uint number) = (question.Count(int.MaxValue), PartitionSlots.Current(view, question.U32()));
             if (question.Failed || index >= count || !Holds(view, number)) { return false; }
             if (sampled == SampledPartitions) { continue; }
             PartitionExtent extent = StreamQueries.Extent(view, number);

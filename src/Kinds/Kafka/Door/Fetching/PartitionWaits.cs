@@ -143,7 +143,7 @@ internal sealed class PartitionWaits(DoorScheduler scheduler) : IDisposable
             if (end <= watch.End || _watches.GetValueOrDefault(watch.Partition) != watch) { return; }
             _due.Add(watch.Partition);
             _hasNews = true;
-            if (_countsBytes && watch.Place.Hub!.HasBatches)
+            if (_countsBytes && watch.Place.Hub!.HasBatches && end != Arrivals.Gone)
             {
                 int bytes = StreamQueries.BytesIn(view, watch.Place.Partition, watch.End, end, watch.Room);
                 (watch.Room, _arrivedBytes) = (watch.Room - bytes, _arrivedBytes + bytes);

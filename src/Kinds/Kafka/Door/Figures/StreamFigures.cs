@@ -49,7 +49,7 @@ internal sealed record StreamFigures(ImmutableArray<TopicFigures> Topics, Immuta
         ImmutableArray<TopicFigures> topics =
         [
             .. StreamQueries.AllTopics(view)
-                .Where(static topic => PartitionSlots.SlotOf(topic.Topic.Partitions[0]) == 0)
+                .Where(topic => PartitionSlots.SlotOf(topic.Topic.Partitions[0]) == 0 || ShardSlots.IsConverting(view))
                 .Select(topic => new TopicFigures(
                     topic.Name, [.. topic.Topic.Partitions.Select(number => StreamQueries.Extent(view, number))])),
             .. changes.All.Select(name => new TopicFigures(name, [changes.Find(name)?.Look() ?? default])),

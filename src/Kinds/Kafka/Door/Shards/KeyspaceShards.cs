@@ -92,6 +92,7 @@ internal sealed class KeyspaceShards(ShardClient client, DoorScheduler scheduler
     {
         HasBatches = true,
         Follow = Follow,
+        FindGone = ShardSlots.FindGone,
     };
 
     private sealed record KnownTopics(ShardId Shard, ulong Sequence, ConcurrentDictionary<string, Topic> ByName);

@@ -32,12 +32,12 @@ internal sealed class PartitionViews : IDisposable
     private const int MaxRemoteBytes = 1024 * 1024; // Of one request, beside its first batch.
 
     private readonly KafkaSession _session;
-    private readonly Keyspace _keyspace;
+    private readonly Keyspace? _keyspace;
     private readonly bool _isCommitted;
     private readonly Dictionary<ShardId, (IReadView View, int LastSlot)> _local = [];
     private readonly Dictionary<uint, RemotePartition> _remote = [];
 
-    private PartitionViews(KafkaSession session, Keyspace keyspace, bool isCommitted) =>
+    private PartitionViews(KafkaSession session, Keyspace? keyspace, bool isCommitted) =>
         (_session, _keyspace, _isCommitted) = (session, keyspace, isCommitted);
 
     /// <summary>Opens the views. Returns null if the keyspace is not sharded.</summary>
@@ -53,7 +53,12 @@ internal sealed class PartitionViews : IDisposable
         ReadLevel level,
         bool isCommitted = false)
     {
-        if (session.Keyspace.Sharded is not { } keyspace) { return null; }
+        if (session.Keyspace.Sharded is not { } keyspace)
+        {
+            // The map has yet to show the shard that took all partitions, so this member serves none.
+            return ShardSlots.Read(firstShard) is null ? null : new(session, keyspace: null, isCommitted);
+        }
+
         var views = new PartitionViews(session, keyspace, isCommitted);
         try
         {
@@ -69,8 +74,9 @@ internal sealed class PartitionViews : IDisposable
 
     /// <summary>Returns this member's view of a partition, given its number; null if it has none.</summary>
     public IReadView? LocalOf(uint number) =>
-        _local.TryGetValue(PartitionSlots.ShardOf(_keyspace, number), out (IReadView View, int LastSlot) shard)
-        && PartitionSlots.SlotOf(number) <= shard.LastSlot
+        _keyspace is not null
+        && _local.TryGetValue(PartitionSlots.ShardOf(_keyspace, number), out (IReadView View, int LastSlot) shard)
+        && PartitionSlots.SlotOf(number) is > 0 and int slot && slot <= shard.LastSlot
             ? shard.View
             : null;
 
@@ -83,7 +89,7 @@ internal sealed class PartitionViews : IDisposable
     {
         uint number = topic.Partitions[partition];
         return LocalOf(number) is { } view
-            ? new RowsTopic(_session.Keyspace, PartitionSlots.ShardOf(_keyspace, number), view, topic, _isCommitted)
+            ? new RowsTopic(_session.Keyspace, PartitionSlots.ShardOf(_keyspace!, number), view, topic, _isCommitted)
             : _remote.GetValueOrDefault(number);
     }
 
@@ -101,11 +107,12 @@ internal sealed class PartitionViews : IDisposable
         [
             .. from read in reads
                group read by read.Topic into ofTopic
-               let topic = shards.FindTopic(_keyspace.Shard, firstShard, Encoding.UTF8.GetBytes(ofTopic.Key))
+               let topic = shards.FindTopic(_keyspace!.Shard, firstShard, Encoding.UTF8.GetBytes(ofTopic.Key))
                from read in ofTopic
                where topic is not null && read.Partition >= 0 && read.Partition < topic.Partitions.Length
                let number = topic.Partitions[read.Partition]
-               group (number, read) by PartitionSlots.ShardOf(_keyspace, number),
+               where PartitionSlots.SlotOf(number) > 0 // The view may be from before a conversion.
+               group (number, read) by PartitionSlots.ShardOf(_keyspace!, number),
         ];
 
         ShardId[] here = [.. byShard.Select(static shard => shard.Key).Where(client.Node.Shows)];

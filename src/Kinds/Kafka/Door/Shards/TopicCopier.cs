@@ -14,7 +14,8 @@ internal static class TopicCopier
     /// <param name="stop">Stops waiting.</param>
     public static async Task<bool> CopyAsync(KafkaKeyspace keyspace, bool checksShards, CancellationToken stop)
     {
-        if (keyspace.Sharded is not { } sharded) { return true; }
+        if (!keyspace.TryGetShape(out Keyspace? sharded)) { return false; }
+        if (sharded is null) { return true; }
         TopicSync sync;
         List<TopicChange> changes;
         int nextSlot;
@@ -25,7 +26,8 @@ internal static class TopicCopier
         {
             if (view is null) { return false; }
             (sync, changes, read) = (TopicSync.Read(view), TopicLog.Read(view), view.AppliedIndex);
-            isStale = sync.IsStale || ResyncShards.IsDueAfterRecovery(view, givenUp);
+            isStale = sync.IsStale
+                || (givenUp > sharded.GivenUpBeforeSharding && ResyncShards.IsDueAfterRecovery(view, givenUp));
             nextSlot = (ShardSlots.Read(view) ?? sharded.FirstSlotsOf(sharded.Shard)).Last + 1;
         }
 

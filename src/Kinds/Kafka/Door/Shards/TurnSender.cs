@@ -17,7 +17,8 @@ internal static class TurnSender
         KafkaSession session, string id, long producer, short epoch, IEnumerable<(string Topic, int Place)> added)
     {
         KafkaKeyspace keyspace = session.Keyspace;
-        if (keyspace.Sharded is not { } sharded) { return true; }
+        if (!keyspace.TryGetShape(out Keyspace? sharded)) { return false; }
+        if (sharded is null) { return true; }
         (Transaction? open, ulong sequence, LogIndex read) = Read(keyspace, sharded, id);
         if (open is not { State: TransactionState.Ongoing }
             || (open.Producer, open.Epoch, open.Turn) != (producer, epoch, session.Heard.Of(producer)))
@@ -36,7 +37,8 @@ internal static class TurnSender
     /// <summary>Returns true once all partitions have the markers of the id's last transaction.</summary>
     public static async Task<bool> EndAsync(KafkaKeyspace keyspace, string id, CancellationToken stop)
     {
-        if (keyspace.Sharded is not { } sharded) { return true; }
+        if (!keyspace.TryGetShape(out Keyspace? sharded)) { return false; }
+        if (sharded is null) { return true; }
         (Transaction? ended, ulong sequence, LogIndex read) = Read(keyspace, sharded, id);
         if (ended?.Markers is not { } turn) { return ended is not null; }
         var round = new ShardRound(keyspace, sharded, read);

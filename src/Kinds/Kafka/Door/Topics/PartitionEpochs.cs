@@ -25,6 +25,13 @@ internal sealed class PartitionEpochs(KafkaKeyspace keyspace, IReadView first)
         if (keyspace.Node.Level < FeatureLevel.Kafka4) { return LeaderEpoch.Unknown; }
         if (ShardOf(name, topic, partition) is not { } shard) { return _ofFirst; }
 
+        // The shards of a converted keyspace have inherited the epoch that its clients know.
+        if (_ofFirst > 0 && topic is not null && keyspace.Sharded is { IsConverted: true } sharded
+            && keyspace.Node.GivenUpMembers.Count <= sharded.GivenUpBeforeSharding)
+        {
+            return _ofFirst;
+        }
+
         // A restore begins an epoch in every shard, but a recovery only in some.
         bool mayHaveEpoch = _ofFirst > 0 || !keyspace.Node.GivenUpMembers.IsEmpty;
         return LocalOf(shard) ?? (mayHaveEpoch && topic is not null ? keyspace.Shards.AwayEpochs.Of(shard) : 0);

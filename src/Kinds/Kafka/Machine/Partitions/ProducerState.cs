@@ -189,7 +189,7 @@ internal sealed class ProducerState
     /// <summary>Forgets it if it has been silent for long.</summary>
     public static void Look(ReadOnlySpan<byte> rest, StreamState state)
     {
-        uint number = BinaryPrimitives.ReadUInt32BigEndian(rest);
+        uint number = state.Conversion.Current(state.Store, BinaryPrimitives.ReadUInt32BigEndian(rest));
         long id = BinaryPrimitives.ReadInt64BigEndian(rest[4..]);
         if (!state.Holds(number)) { return; }
         Partition partition = state.Partitions.Of(state.Store, number);

@@ -36,7 +36,7 @@ internal static class Trimmer
     /// <summary>What <see cref="PartitionAgenda"/> says has come due.</summary>
     public static void LookAtPartition(ReadOnlySpan<byte> rest, StreamState state)
     {
-        uint number = BinaryPrimitives.ReadUInt32BigEndian(rest);
+        uint number = state.Conversion.Current(state.Store, BinaryPrimitives.ReadUInt32BigEndian(rest));
         if (!state.Holds(number)) { return; }
         if (state.Topics.Find(state.Store, rest[4..]) is not { } topic || !topic.Has(number)) { return; }
         Partition partition = state.Partitions.Of(state.Store, number);

@@ -10,6 +10,10 @@ namespace Quorate.Kafka.Machine.Shards;
 /// </summary>
 public static class PartitionSlots
 {
+    /// <summary>The highest unsharded number that can be converted. It takes half of each slot's numbers.</summary>
+    internal const uint MaxConvertible = MaxCount / 2 * ConvertedSlots;
+
+    private const uint ConvertedSlots = SlotRange.Count / 2;
     private const uint IsSharded = 1u << 31;
     private const int SlotBits = 14;
     private const int CountBits = 17;
@@ -19,8 +23,25 @@ public static class PartitionSlots
     /// <summary>Returns the slot of a partition, given its number (<see cref="Topic.Partitions"/>).</summary>
     public static int SlotOf(uint number) => number < IsSharded ? 0 : (int)((number - IsSharded) >> CountBits);
 
-    /// <summary>Returns the shard that holds a partition, given its number.</summary>
-    public static ShardId ShardOf(Keyspace keyspace, uint number) => keyspace.ShardOf(SlotOf(number));
+    /// <summary>Returns the number that a partition has once its keyspace is sharded.</summary>
+    public static uint Slotted(uint number)
+    {
+        if (number >= IsSharded) { return number; }
+
+        // Reversed numbers spread any run of partitions evenly. They are even, so an odd slot can stand in for 0.
+        int slot = Reverse((int)(number % ConvertedSlots)) is > 0 and int even ? even : SlotRange.LowestSplit + 1;
+        return IsSharded | ((uint)slot << CountBits) | ((number / ConvertedSlots) + 1);
+    }
+
+    /// <summary>Returns the number that a partition has in a shard, given one that it had before.</summary>
+    public static uint Current(IStoreReader shard, uint number) =>
+        number < IsSharded && !shard.TryGet(StreamRows.Partition(number), out _)
+        && (shard.TryGet(StreamRows.Partition(Slotted(number)), out _) || ShardSlots.Read(shard) is not null)
+            ? Slotted(number)
+            : number;
+
+    /// <summary>Returns the shard that holds a partition, given its number before or after a conversion.</summary>
+    public static ShardId ShardOf(Keyspace keyspace, uint number) => keyspace.ShardOf(SlotOf(Slotted(number)));
 
     /// <summary>Returns the shard that holds a partition; null if the topic or the partition does not exist.</summary>
     /// <param name="keyspace">The keyspace, sharded or not.</param>
@@ -48,7 +69,7 @@ public static class PartitionSlots
             // Reversed indexes spread any number of partitions evenly, also over shards that are split later.
             int offset = (start + Reverse(index)) % SlotRange.Count * slots / SlotRange.Count;
             uint used;
-            for (int tried = 1; (used = CountOf(state.Store, lowest + offset)) == MaxCount; tried++)
+            for (int tried = 1; (used = CountOf(state, lowest + offset)) == MaxCount; tried++)
             {
                 Invariant.Holds(tried < slots, $"a keyspace has used up its partition numbers");
                 offset = (offset + 1) % slots;
@@ -63,10 +84,11 @@ public static class PartitionSlots
         return numbers.MoveToImmutable();
     }
 
-    private static uint CountOf(IStoreReader store, int slot) =>
-        store.TryGet(StreamRows.SlotCount(slot), out ReadOnlySpan<byte> value)
+    // The partitions from before a conversion have the lowest numbers of each slot.
+    private static uint CountOf(StreamState state, int slot) =>
+        state.Store.TryGet(StreamRows.SlotCount(slot), out ReadOnlySpan<byte> value)
             ? (uint)Math.Min(new ByteReader(value).VarUInt(), MaxCount)
-            : 0;
+            : state.Conversion.HasBegun ? (state.Head.LastPartition / ConvertedSlots) + 1 : 0;
 
     private static int Reverse(int index)
     {

@@ -10,6 +10,19 @@ public sealed class ShardSlots : ISlotLayout
     /// <inheritdoc/>
     public ReadOnlySpan<byte> EndOfSlots => [0x03];
 
+    /// <inheritdoc/>
+    public bool FirstShardHasData => false;
+
+    /// <summary>True if an unsharded keyspace has begun to move its partitions into slots.</summary>
+    public static bool IsConverting(IStoreReader shard) =>
+        shard.TryGet(StreamRows.Conversion, out _) && Read(shard) is null;
+
+    /// <summary>Returns a test for the numbers that a split or a conversion has taken away; null if none has.</summary>
+    public static Predicate<uint>? FindGone(IStoreReader shard) =>
+        Read(shard) is { } slots ? number => PartitionSlots.SlotOf(PartitionSlots.Slotted(number)) > slots.Last
+        : IsConverting(shard) ? number => PartitionSlots.Current(shard, number) != number
+        : null;
+
     /// <summary>Returns the slots of a shard that was split; null while it has all that it began with.</summary>
     public static SlotRange? Read(IStoreReader shard)
     {
@@ -25,7 +38,7 @@ public sealed class ShardSlots : ISlotLayout
     public SlotRange? SlotsOf(IStoreReader shard) => Read(shard);
 
     /// <inheritdoc/>
-    public bool MaySplit(IStoreReader shard) => true;
+    public bool MaySplit(IStoreReader shard) => StreamHead.Read(shard).LastPartition <= PartitionSlots.MaxConvertible;
 
     /// <summary>Gives away the slots from one on. Returns the rows that the new shard needs beside them.</summary>
     internal static ImmutableArray<(byte[] Key, byte[] Value)> Split(SlotRange slots, int slot, IStoreWriter store)
@@ -54,7 +67,8 @@ public sealed class ShardSlots : ISlotLayout
         ];
     }
 
-    private static List<(byte[] Key, byte[] Value)> RowsWith(IStoreReader store, ReadOnlySpan<byte> prefix)
+    /// <summary>Returns copies of the rows with a prefix.</summary>
+    internal static List<(byte[] Key, byte[] Value)> RowsWith(IStoreReader store, ReadOnlySpan<byte> prefix)
     {
         var all = new List<(byte[], byte[])>();
         using ICursor rows = store.OpenCursor(prefix, [.. prefix[..^1], (byte)(prefix[^1] + 1)]);

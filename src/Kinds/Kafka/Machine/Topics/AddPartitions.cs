@@ -50,6 +50,6 @@ public static class AddPartitions
         if (state.IsFirstOfSeveral) { return PartitionSlots.NewNumbers(state, topic, first, count); }
         var numbers = ImmutableArray.CreateBuilder<uint>(count);
         while (numbers.Count < count) { numbers.Add(++state.Head.LastPartition); }
-        return numbers.MoveToImmutable();
+        return state.Conversion.HasBegun ? [.. numbers.Select(PartitionSlots.Slotted)] : numbers.MoveToImmutable();
     }
 }

@@ -32,7 +32,13 @@ public static class DeleteTopic
     internal static void Remove(StreamState state, Topic topic)
     {
         string name = topic.Name;
-        if (!state.IsFirstOfSeveral) { state.Partitions.Remove(state.Store, topic.Partitions.AsSpan()); }
+        state.Conversion.Forget(state.Store, topic);
+        if (state.IsUnsharded && state.Conversion.HasBegun)
+        {
+            state.Partitions.RemoveUsed(state.Store, [.. topic.Partitions.Order()]);
+        }
+        else if (!state.IsFirstOfSeveral) { state.Partitions.Remove(state.Store, topic.Partitions.AsSpan()); }
+
         TopicLog.NoteTopic(state, name, topic: null);
         state.Topics.Remove(state.Store, name);
         TopicHash.Remove(state.Store, name);

@@ -45,8 +45,8 @@ public sealed record Topic(uint Id, ImmutableArray<uint> Partitions, ImmutableSo
     }
 
     /// <summary>Whether a partition, by its number, is one of it.</summary>
-    internal bool Has(uint partition) => PartitionSlots.SlotOf(partition) == 0
-        ? Partitions.AsSpan().BinarySearch(partition) >= 0 // Only an unsharded keyspace has ascending numbers.
+    internal bool Has(uint partition) => PartitionSlots.SlotOf(partition) == 0 && Partitions[0] <= partition
+        ? Partitions.AsSpan().BinarySearch(partition) >= 0 // The numbers ascend until the first one is converted.
         : Partitions.AsSpan().Contains(partition);
 
     /// <summary>Reads a topic's row.</summary>

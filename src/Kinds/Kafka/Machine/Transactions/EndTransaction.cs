@@ -19,15 +19,24 @@ public static class EndTransaction
         to.Bool(commits);
     }
 
+    /// <summary>Appends the condition that the keyspace is unsharded. It needs feature level 26.</summary>
+    public static void RequireOneShard(ByteWriter to) => to.Bool(true);
+
     internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
     {
         string id = command.Text();
         (long producer, short epoch) = (command.VarInt(), command.VarInt16());
         long heard = command.VarInt();
         bool commits = command.Bool();
+        bool needsOneShard = command.Remaining > 0 && command.Bool();
         Transaction? transaction = TransactionBook.Find(state.Store, id);
         StreamError error = command.AtEnd ? TransactionBook.Judge(transaction, producer, epoch) : StreamError.InvalidRequest;
         if (error == StreamError.None) { error = Judge(transaction!, heard, commits); }
+        if (error == StreamError.None && needsOneShard && !state.IsUnsharded)
+        {
+            error = StreamError.ConcurrentTransactions;
+        }
+
         if (error == StreamError.None && transaction!.State == TransactionState.Ongoing)
         {
             TransactionBook.Put(state, id, TransactionEnd.Do(state, transaction, commits, epoch, state.Time));

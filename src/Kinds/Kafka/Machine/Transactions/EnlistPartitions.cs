@@ -63,7 +63,7 @@ public static class EnlistPartitions
 
     private static Transaction Add(StreamState state, string id, Transaction transaction, IEnumerable<TransactionPartition?> wanted)
     {
-        transaction = Begin(state, transaction);
+        transaction = Begin(state, state.Conversion.Current(state.Store, transaction));
         TransactionPartition[] added = [.. wanted.Select(static partition => partition!.Value).Distinct().Except(transaction.Partitions)];
         foreach (TransactionPartition each in added.Where(each => state.Holds(each.Number)))
         {

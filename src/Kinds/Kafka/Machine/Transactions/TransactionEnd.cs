@@ -23,6 +23,7 @@ internal static class TransactionEnd
     /// <returns>What has become of the id; still to be kept.</returns>
     public static Transaction Do(StreamState state, Transaction transaction, bool commits, short epoch, long time)
     {
+        transaction = state.Conversion.Current(state.Store, transaction);
         foreach (TransactionPartition joined in transaction.Partitions)
         {
             if (state.Holds(joined.Number) && TopicOf(state, joined) is { } topic) { EndIn(state, topic, state.Partitions.Of(state.Store, joined.Number), transaction.Producer, commits, epoch, time); }
@@ -61,7 +62,8 @@ internal static class TransactionEnd
     public static bool HasContent(StreamState state, Transaction transaction) =>
         transaction.Groups.Any(group => state.Store.TryGet(StreamRows.StagedOffsets(group, transaction.Producer), out _))
         || (state.IsFirstOfSeveral && !transaction.Partitions.IsEmpty)
-        || transaction.Partitions.Any(joined => TopicOf(state, joined) is not null
+        || state.Conversion.Current(state.Store, transaction).Partitions.Any(joined =>
+            TopicOf(state, joined) is not null
             && ProducerState.Find(state.Store, state.Partitions.Of(state.Store, joined.Number), transaction.Producer) is { FirstOpen: not null });
 
     // Null if it was deleted meanwhile.

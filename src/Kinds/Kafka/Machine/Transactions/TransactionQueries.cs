@@ -13,13 +13,18 @@ public static class TransactionQueries
     public static bool HasOffsets(IStoreReader store, string group, long producer) =>
         store.TryGet(StreamRows.StagedOffsets(group, producer), out _);
 
-    /// <summary>All transactional ids, in order.</summary>
-    public static List<(string Id, Transaction Transaction)> All(IStoreReader store)
+    /// <summary>All transactional ids, or those in one state, in order.</summary>
+    public static List<(string Id, Transaction Transaction)> All(IStoreReader store, TransactionState? only = null)
     {
         var all = new List<(string, Transaction)>();
         (byte[] lower, byte[] upper) = StreamRows.TransactionRange;
         using ICursor rows = store.OpenCursor(lower, upper);
-        for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next()) { all.Add((StreamRows.TransactionIn(rows.Key), Transaction.Read(rows.Value))); }
+        for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next())
+        {
+            var found = Transaction.Read(rows.Value);
+            if (only is null || found.State == only) { all.Add((StreamRows.TransactionIn(rows.Key), found)); }
+        }
+
         return all;
     }
 

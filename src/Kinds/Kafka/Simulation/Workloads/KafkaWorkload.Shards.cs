@@ -44,7 +44,7 @@ public abstract partial record KafkaWorkload
         {
             bool isKnown = all.Exists(each => each.Transaction.Markers?.Producer == producer.Id
                 || (each.Transaction.Producer == producer.Id
-                    && each.Transaction.Partitions.Any(added => added.Number == partition)));
+                    && each.Transaction.Partitions.Any(one => PartitionSlots.Current(first, one.Number) == partition)));
             cluster.Demand(
                 isKnown || !producer.IsInTransaction,
                 SimCheck.States,
