@@ -16,9 +16,13 @@ internal sealed class ShardedTables(int count)
 {
     /// <summary>The shards, in the order of their slots.</summary>
     public List<TableHarness> All { get; } =
-        [.. Enumerable.Range(0, count).Select(part => new TableHarness(SlotRange.Part(part, count)))];
+    [
+        .. Enumerable.Range(0, count)
+            .Select(part => new TableHarness(count == 1 ? default : SlotRange.Part(part, count))),
+    ];
 
-    public static SlotRange SlotsOf(TableHarness shard) => TableHead.Read(shard.Store).Slots;
+    public static SlotRange SlotsOf(TableHarness shard) =>
+        TableHead.Read(shard.Store) is { IsSharded: true } head ? head.Slots : new(0, SlotRange.Count - 1);
 
     public static ShardProgress ProgressOf(TableHarness shard) => ShardProgress.In(shard.Read(new ReadProgress()))!;
 

@@ -51,14 +51,15 @@ internal sealed class TableService(TableOptions options)
     private static IEnumerable<ShardId> ShardsOf(KeyspaceList list) =>
         list.All.Where(static map => map.Machine == DynamoDbKind.Machine.Id).SelectMany(static map => map.AllShards);
 
+    // A keyspace with one shard can become sharded within a term.
     private IEnumerable<IShardJob> JobsOf(Keyspace map)
     {
         TableKeyspace keyspace = KeyspaceOf(map.Name);
         yield return new ExpiryJob(keyspace);
-        if (map.IsSpread || map.HasSites) { yield return new CatalogueJob(keyspace); }
+        yield return new CatalogueJob(keyspace);
         if (map.HasSites) { yield return new SiteExchange(keyspace); }
         if (map is { HasSites: true, HasRegions: false }) { yield return new StreamDelivery(keyspace); }
-        if (map.IsSpread) { yield return new OutboxJob(keyspace); }
+        if (!map.HasSites) { yield return new OutboxJob(keyspace); }
         yield return new RetiredStreamJob(keyspace);
     }
 

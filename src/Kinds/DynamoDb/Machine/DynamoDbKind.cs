@@ -23,6 +23,8 @@ public static class DynamoDbKind
     {
         public ReadOnlySpan<byte> EndOfSlots => [TableRows.OfSlot + 1];
 
+        public bool RewritesRows => false;
+
         public int? SlotOf(ReadOnlySpan<byte> row) =>
             row is [TableRows.OfSlot, _, _, ..] ? TableRows.SlotIn(row) : null;
 

@@ -29,7 +29,7 @@ public sealed partial class TableMachine : ISplitMachine
     public bool IsPreparing(int slot) => true;
 
     /// <inheritdoc/>
-    public bool CanSplit(int slot) => slot > Math.Max(1, _state.Head.Slots.First) && slot <= _state.Head.Slots.Last;
+    public bool CanSplit(int slot) => slot > Math.Max(1, _state.Head.Slots.First) && slot <= _state.Head.LastSlot;
 
     /// <inheritdoc/>
     public bool MaySplit(IStoreReader store) => true;

@@ -63,7 +63,8 @@ internal sealed class CatalogueCopier(TableKeyspace keyspace, Keyspace map)
     /// <param name="stop">Stops waiting.</param>
     public async Task<bool> ResyncAsync(int givenUp, CancellationToken stop)
     {
-        var resync = new ResyncShards(givenUp);
+        // A recovery leaves the indexes of a single shard intact, and a rebuild would make them unreadable.
+        var resync = new ResyncShards(givenUp > map.GivenUpBeforeSharding ? givenUp : 0);
         using (IReadView? view = keyspace.ShardClient.OpenNow(map.Shard))
         {
             if (view is not null && !resync.IsDue(view)) { return true; }
@@ -88,9 +89,11 @@ internal sealed class CatalogueCopier(TableKeyspace keyspace, Keyspace map)
         return reply?.Status == ReplyStatus.Ok;
     }
 
-    // A shard with other slots than the map says has been split, and the new shard has not been asked.
+    // A shard with other slots than the map says has been split, and the new shard has not been asked. A shard
+    // that has stored no slots still has its first ones.
     private bool AreComplete(ShardProgress?[] answers) => Holders.Zip(answers).All(one =>
-        one.Second is { Head: var head } && (!head.IsSharded || head.Slots == map.SlotsOf(one.First)));
+        one.Second is { Head: var head }
+        && (head.IsSharded ? head.Slots : map.FirstSlotsOf(one.First)) == map.SlotsOf(one.First));
 
     private async Task<ShardProgress?> ProgressAsync(ShardId shard, CancellationToken stop) => ShardProgress.In(
         await _shards.TryReadAsync(shard, new ReadProgress(), ReadLevel.Linearizable, stop).ConfigureAwait(false));

@@ -2,6 +2,7 @@ using Quorate.Core;
 using Quorate.Doors.Common;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Tables;
+using Quorate.Replication;
 
 namespace Quorate.DynamoDb.Door.Shards;
 
@@ -13,6 +14,9 @@ namespace Quorate.DynamoDb.Door.Shards;
 internal sealed class CatalogueJob(TableKeyspace keyspace) : IShardJob
 {
     private long _settledRevision;
+
+    /// <inheritdoc/>
+    public bool IsDue(ShardStatus status) => keyspace.Current is { HasOneShard: false };
 
     /// <inheritdoc/>
     public async Task<bool> RunAsync(Keyspace map, ShardId shard, CancellationToken stop)

@@ -15,6 +15,9 @@ internal sealed class OutboxJob(TableKeyspace keyspace) : IShardJob
     private readonly TableShards _shards = keyspace.Shards;
 
     /// <inheritdoc/>
+    public bool IsDue(ShardStatus status) => keyspace.Current is { IsSpread: true };
+
+    /// <inheritdoc/>
     public async Task<bool> RunAsync(Keyspace map, ShardId shard, CancellationToken stop)
     {
         OutboxHead outbox;

@@ -38,10 +38,10 @@ internal static class ItemTransactions
     {
         Invocation? invocation = InvocationOf(call, writes, token);
         Keyspace map = call.Keyspace.Require();
-        if (!map.IsSpread)
+        if (!map.IsSpread || await PrecedesSplitAsync(call, map, invocation).ConfigureAwait(false))
         {
             var command = new TransactItems([.. writes.Select(static write => write.Write)], invocation);
-            return await ProposeAsync(call, map.Shard, command).ConfigureAwait(false);
+            if (await ProposeAsync(call, map.Shard, command).ConfigureAwait(false) is { } reply) { return reply; }
         }
 
         // Items of one shard take this path too, because a split may divide them before the request is repeated.
@@ -88,11 +88,30 @@ internal static class ItemTransactions
             "TransactionInProgressException",
             "The items are locked, possibly by an earlier attempt of this request. Retry with the same token.");
 
-    private static async Task<TableReply> ProposeAsync(TableCall call, ShardId shard, TransactItems command)
+    // The first shard stores no such token after its first split, so any later state of the local replica has them all.
+    private static async ValueTask<bool> PrecedesSplitAsync(TableCall call, Keyspace map, Invocation? token)
+    {
+        if (token is null) { return false; }
+        using var retry = new ShardRetry(call);
+        do
+        {
+            using IReadView? view = call.Keyspace.ShardClient.OpenNow(map.Shard);
+            if (view is not null && TransactItems.PrecedesSplit(view, token) is { } precedes) { return precedes; }
+        }
+        while (await retry.PauseAsync(map.Shard, ReplyStatus.Moved).ConfigureAwait(false));
+        throw Refusals.Of(ReplyStatus.Moved);
+    }
+
+    // Returns null if the keyspace has become sharded, and the transaction has not run before that.
+    private static async Task<TableReply?> ProposeAsync(TableCall call, ShardId shard, TransactItems command)
     {
         using var retry = new ShardRetry(call);
         TableReply reply;
-        do { reply = await call.Keyspace.Shards.ProposeAsync(shard, command, call).ConfigureAwait(false); }
+        do
+        {
+            reply = await call.Keyspace.Shards.ProposeAsync(shard, command, call).ConfigureAwait(false);
+            if (reply.Status == ReplyStatus.Moved) { return null; }
+        }
         while (await retry.PauseAsync(shard, reply.Status).ConfigureAwait(false));
         return reply.Status == ReplyStatus.Locked ? GiveUp(command.Writes.Length, command.Invocation) : reply.Checked();
     }

@@ -98,10 +98,10 @@ internal sealed class TableCatalogue(TableKeyspace keyspace)
         }
 
         reply.Checked();
-        if (!isCopied) { return reply; }
+        if (!isCopied && !HasSplit(map.Shard)) { return reply; }
 
         // A table's status shows that another change is incomplete, but a deleted table has no status.
-        bool isRequired = map.IsSpread && change is DeleteTable;
+        bool isRequired = !map.HasSites && change is DeleteTable;
         Task<bool> copying = isRequired ? CopyDeletionAsync(map.Shard) : CopyAsync(map);
         bool isDone = await InTimeAsync(copying, isRequired ? LockWait.Limit : ShortWait).ConfigureAwait(false)
             && await copying.ConfigureAwait(false);
@@ -123,6 +123,13 @@ internal sealed class TableCatalogue(TableKeyspace keyspace)
 
     private IReadView Open(Keyspace map) =>
         keyspace.ShardClient.OpenNow(map.Shard) ?? throw DynamoDbException.OfRead(RequestOutcome.NoShard);
+
+    // The map may lack the first split, but the local replica has applied all that preceded its last reply.
+    private bool HasSplit(ShardId first)
+    {
+        using IReadView? view = keyspace.ShardClient.OpenNow(first);
+        return view is null ? keyspace.Current is { HasOneShard: false } : TableHead.Read(view).IsSharded;
+    }
 
     private KnownTables KnownIn(Keyspace map, IReadView view)
     {

@@ -68,7 +68,7 @@ internal sealed class TableSizes(TableKeyspace keyspace)
 
     private async Task<Known> CountAsync(Tally[] tallies, int maxPages)
     {
-        await Task.WhenAll(tallies.Select(one => one.AdvanceAsync(keyspace.Shards, maxPages))).ConfigureAwait(false);
+        await Task.WhenAll(tallies.Select(one => one.AdvanceAsync(keyspace, maxPages))).ConfigureAwait(false);
         long pages = tallies.Sum(static tally => (long)tally.Pages - 1);
 
         // A count that lacks a shard is soon repeated.
@@ -85,6 +85,7 @@ internal sealed class TableSizes(TableKeyspace keyspace)
 
     private sealed class Tally(ShardId shard, SlotRange slots, TableRead first)
     {
+        private ShardId _shard = shard;
         private TableRead? _next = first;
         private long _count;
         private long _bytes;
@@ -108,12 +109,12 @@ internal sealed class TableSizes(TableKeyspace keyspace)
             }
         }
 
-        public async Task AdvanceAsync(TableShards shards, int maxPages)
+        public async Task AdvanceAsync(TableKeyspace keyspace, int maxPages)
         {
-            for (; _next is { } read && Pages < maxPages; Pages++)
+            while (_next is { } read && Pages < maxPages)
             {
                 ReadResult? page =
-                    await shards.TryReadAsync(shard, read, ReadLevel.Local, default).ConfigureAwait(false);
+                    await keyspace.Shards.TryReadAsync(_shard, read, ReadLevel.Local, default).ConfigureAwait(false);
                 HasFailed = page?.Status != ReplyStatus.Ok;
                 _next = read is CountRows rows && page is { Payload.IsEmpty: false }
                     ? rows with { From = page.Payload }
@@ -121,7 +122,21 @@ internal sealed class TableSizes(TableKeyspace keyspace)
                 _count += page?.Count ?? 0;
                 _bytes += page?.Bytes ?? 0;
                 _inSmallPartitions += page?.Scanned ?? 0;
+                if (page is { NextSlot: > 0 and var slot } && slot <= slots.Last && TryFollowSplit(keyspace, slot))
+                {
+                    _next = read;
+                }
+                else { Pages++; }
             }
+        }
+
+        // The shard has given away some slots of this count. A shard skips the rows before its own.
+        private bool TryFollowSplit(TableKeyspace keyspace, int slot)
+        {
+            ShardId parent = _shard;
+            _shard = keyspace.Node.Keyspaces.Find(parent)?.AfterSplit().ShardOf(slot) ?? parent;
+            HasFailed = _shard == parent;
+            return !HasFailed;
         }
     }
 }

@@ -69,7 +69,7 @@ internal sealed class TableStream(TableCall call, TableDefinition table)
             }
 
             // Another member may have named a new shard that is not in this member's map yet.
-            if (id.Origin <= page.Slots.Last || !_map.IsSpread) { throw NoSuchShard(); }
+            if (id.Origin <= page.Slots.Last || page.Slots == default) { throw NoSuchShard(); }
             await AwaitMapAsync(retry);
         }
     }
@@ -83,8 +83,8 @@ internal sealed class TableStream(TableCall call, TableDefinition table)
                 Origins().Select(async origin => (origin, await TryReadAsync(new(0, origin), after: 0, limit: 0))));
 
             // Until the map has both halves of a split, a consumer would find only one child of the closed shard.
-            bool isComplete = !_map.IsSpread
-                || heads.All(head => head.Page is null || head.Page.Slots == _map.GroupOf((int)head.Origin).Slots);
+            bool isComplete = _map.HasSites || heads.All(head =>
+                head.Page is null || head.Page.Slots == _map.SlotsOf(_map.ShardOf((int)head.Origin)));
             if (isComplete) { return heads; }
             await AwaitMapAsync(retry);
         }

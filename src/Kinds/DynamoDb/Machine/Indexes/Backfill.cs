@@ -68,7 +68,7 @@ internal sealed class Backfill(TableState state)
         }
 
         Stop(owner);
-        if (progress.Activates && !TableQueries.IsBackfilling(state.Store, table))
+        if (progress.Activates && !state.Head.IsSharded && !TableQueries.IsBackfilling(state.Store, table))
         {
             new ActivateTable(table.Id, table.Version, IsFilled: true).Apply(state);
         }
@@ -94,7 +94,7 @@ internal sealed class Backfill(TableState state)
 
     /// <summary>A backfill's state. Both shards of a split continue from it, each in its own slots.</summary>
     /// <param name="TableId">The table.</param>
-    /// <param name="Activates">True if this shard has the catalogue and all items.</param>
+    /// <param name="Activates">True if this shard had the catalogue and all items when the backfill began.</param>
     /// <param name="From">The first row that has not been visited.</param>
     internal sealed record Progress(long TableId, bool Activates, byte[] From)
     {

@@ -25,6 +25,10 @@ internal sealed class InvocationBook(TableState state)
 
     public static bool IsWellFormed(ReadOnlySpan<byte> value) => Fields.TryWhole(value, Read, out _);
 
+    /// <summary>True if an id has a row, which may have expired.</summary>
+    public static bool Has(IStoreReader view, int slot, Invocation invocation) =>
+        view.TryGet(Row(slot, invocation), out _);
+
     public void Open() => Cleanup.Open(state.Head.Revision > TableDefinition.BuiltInId ? LastExpiry : null);
 
     /// <summary>Returns the reply to an earlier attempt, InvocationMismatch, or null if the id is new.</summary>

@@ -45,6 +45,7 @@ public sealed record CountRows(long TableId, long IndexId, ReadOnlyMemory<byte> 
             Count = count,
             Bytes = bytes,
             Scanned = lastStart - firstEnd,
+            NextSlot = hasMore ? 0 : (head.LastSlot + 1) % SlotRange.Count,
             Payload = hasMore ? rows.Row.ToArray() : [],
         };
     }

@@ -26,7 +26,7 @@ public sealed record ReadResult(ReplyStatus Status)
     /// <summary>The LastEvaluatedKey, if the page is full.</summary>
     public Item? LastKey { get; init; }
 
-    /// <summary>The slot at which a scan continues in another shard, if the page is not full; otherwise 0.</summary>
+    /// <summary>The slot at which a scan or count continues in another shard, if the page is not full; or 0.</summary>
     public int NextSlot { get; init; }
 
     /// <summary>Further results, in a format that the read defines.</summary>

@@ -17,10 +17,15 @@ public sealed record ResyncShards(int GivenUp) : TableCommand
     private static byte[] Row => TableRows.InShard(RowKind.Resync);
 
     /// <summary>True if a restore or a recovery has happened since this command was last applied.</summary>
-    public bool IsDue(IStoreReader firstShard) =>
-        GivenUp > (firstShard.TryGet(Row, out ReadOnlySpan<byte> value) ? new ByteReader(value).VarInt() : 0);
+    public bool IsDue(IStoreReader firstShard) => GivenUp > StoredIn(firstShard);
 
     internal static void NoteRestore(IStoreWriter store) => store.Put(Row, Fields.Encode(to => to.VarInt(Restored)));
+
+    /// <summary>Precedes the first split. A single shard was restored as of one moment, with its indexes.</summary>
+    internal static void ForgetRestore(IStoreWriter store)
+    {
+        if (StoredIn(store) == Restored) { store.Delete(Row); }
+    }
 
     internal override void WriteFields(ByteWriter to) => to.Natural(GivenUp);
 
@@ -42,4 +47,7 @@ public sealed record ResyncShards(int GivenUp) : TableCommand
 
         return TableReply.Ok;
     }
+
+    private static long StoredIn(IStoreReader store) =>
+        store.TryGet(Row, out ReadOnlySpan<byte> value) ? new ByteReader(value).VarInt() : 0;
 }

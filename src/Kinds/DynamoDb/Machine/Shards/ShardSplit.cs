@@ -14,7 +14,8 @@ internal static class ShardSplit
     public static ImmutableArray<(byte[] Key, byte[] Value)> Split(TableState state, int slot)
     {
         TableHead head = state.Head;
-        TableHead child = head with { Slots = head.Slots with { First = slot } };
+        if (!head.IsSharded) { ResyncShards.ForgetRestore(state.Store); }
+        TableHead child = head with { Slots = new(slot, head.LastSlot) };
         var live = new LiveRows(state.Store);
         List<(byte[] Key, byte[] Value)> rows =
         [

@@ -14,6 +14,9 @@ internal sealed class Catalogue(TableState state)
     /// <summary>The number of tables that have a name.</summary>
     public int Count => _count ??= TableQueries.Names(state.Store).Count();
 
+    /// <summary>True if other shards copy it, which the map of a command's member may not show yet.</summary>
+    public bool HasCopies => state.Head.IsSharded && state.Level >= FeatureLevel.FifthRelease;
+
     private Dictionary<long, TableDefinition>.ValueCollection Retired =>
         (_retired ??= TableQueries.Retired(state.Store).ToDictionary(static stream => stream.Id)).Values;
 

@@ -24,9 +24,10 @@ public sealed record CreateTable(TableDefinition Table, bool IsCopied = false) :
         }
 
         if (state.Catalogue.Count >= TableDefinition.MaxTables) { return new(ReplyStatus.TooMany); }
-        TableStatus status = IsCopied ? TableStatus.Creating : TableStatus.Active;
+        bool isCopied = IsCopied || state.Catalogue.HasCopies;
+        TableStatus status = isCopied ? TableStatus.Creating : TableStatus.Active;
         return state.Catalogue.Publish(
-            Table with { Id = state.Catalogue.NextRevision(), Created = state.Wall, Status = status }, IsCopied);
+            Table with { Id = state.Catalogue.NextRevision(), Created = state.Wall, Status = status }, isCopied);
     }
 }
 
@@ -49,9 +50,10 @@ public sealed record UpdateTable(TableDefinition Table, bool IsCopied = false) :
         if (old.Version != Table.Version) { return new(ReplyStatus.Stale) { Table = old }; }
         if (!KeepsMeaningOfIds(old)) { return new(ReplyStatus.Malformed); }
         if (Table.Stream is not { IsEnabled: true, Id: not 0 }) { state.Catalogue.RetireStream(old); }
+        bool isCopied = IsCopied || state.Catalogue.HasCopies;
         TableDefinition changed = old with
         {
-            Status = IsCopied && old.Status == TableStatus.Active ? TableStatus.Updating : old.Status,
+            Status = isCopied && old.Status == TableStatus.Active ? TableStatus.Updating : old.Status,
             Indexes =
             [
                 .. Table.Indexes.Select(index =>
@@ -64,11 +66,11 @@ public sealed record UpdateTable(TableDefinition Table, bool IsCopied = false) :
             Tags = Table.Tags,
             Settings = Table.Settings,
         };
-        TableReply reply = state.Catalogue.Publish(changed, IsCopied);
+        TableReply reply = state.Catalogue.Publish(changed, isCopied);
 
         // A filled index waits for the last backfill of its table, whose index this command may have deleted.
         TableDefinition table = reply.Table!;
-        bool activates = !IsCopied && table.Indexes.Any(static index => index.IsBackfilling)
+        bool activates = !isCopied && table.Indexes.Any(static index => index.IsBackfilling)
             && !TableQueries.IsBackfilling(state.Store, table);
         return activates ? new ActivateTable(table.Id, table.Version, IsFilled: true).Apply(state) : reply;
     }
