@@ -10,7 +10,7 @@ namespace Quorate.Redis.Tests;
 /// <summary>The state of a group becomes that of two.</summary>
 public sealed class SplitTests
 {
-    private const int Slot = 7000;
+    internal const int Slot = 7000;
 
     // Goal: each key is in the half that has its slot, with its end, and both halves know how many they have, whatever was written while that was counted. What is flushed or ends in one
     // half leaves the rows of the other alone.

@@ -14,10 +14,11 @@ internal sealed class StructuresHarness
     private ulong _index;
 
     /// <param name="slots">Of a group that is not its keyspace's only one.</param>
-    public StructuresHarness(SlotRange slots = default)
+    /// <param name="budgets">The machine's; null for those of a server.</param>
+    public StructuresHarness(SlotRange slots = default, RedisBudgets? budgets = null)
     {
         _slots = slots;
-        Machine = new RedisMachine(new KeyCacheMemory(1024 * 1024, secret: 7), Heard);
+        Machine = new(new KeyCacheMemory(1024 * 1024, secret: 7), Heard) { Budgets = budgets ?? RedisBudgets.Default };
         Machine.Hold(slots);
         Store = new CheckedStore(Machine);
         Machine.Open(Store);
@@ -153,7 +154,7 @@ internal sealed class StructuresHarness
     /// <summary>What a replica does that starts anew with this store.</summary>
     public void Restart()
     {
-        Machine = new RedisMachine(new KeyCacheMemory(1024 * 1024, secret: 7), Heard);
+        Machine = new(new KeyCacheMemory(1024 * 1024, secret: 7), Heard) { Budgets = Machine.Budgets };
         Machine.Hold(_slots);
         Machine.Open(Store);
     }

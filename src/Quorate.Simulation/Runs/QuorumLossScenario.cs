@@ -22,7 +22,7 @@ internal static class QuorumLossScenario
     public static SimPlan Plan(ulong seed)
     {
         string name = Bases[(int)(seed % (ulong)Bases.Length)];
-        return Plan(seed, Scenarios.All.Single(scenario => scenario.Name == name).Plan);
+        return Plan(seed, Scenarios.All.Single(scenario => scenario.Name == name).BasePlan);
     }
 
     /// <summary>A server's wait after a start, plus the time that a connection needs to return.</summary>

@@ -6,7 +6,11 @@ namespace Quorate.Simulation;
 /// <param name="Name">Kebab-case.</param>
 /// <param name="About">One sentence for people.</param>
 /// <param name="Plan">The plan of a seed; a new object each time.</param>
-public sealed record Scenario(string Name, string About, Func<ulong, SimPlan> Plan);
+public sealed record Scenario(string Name, string About, Func<ulong, SimPlan> Plan)
+{
+    /// <summary>The plan that other scenarios build on. They draw large seeds, which must keep their runs.</summary>
+    internal Func<ulong, SimPlan> BasePlan { get; init; } = Plan;
+}
 
 /// <summary>All scenarios. To add one: a file beside this one, and a line here.</summary>
 public static class Scenarios

@@ -21,7 +21,7 @@ internal static class UpgradeScenario
     {
         var random = new Prng(seed ^ 0x0B62ADE);
         (string name, int feature) = Bases[(int)(seed % (ulong)Bases.Length)];
-        Func<ulong, SimPlan> draw = Scenarios.All.Single(scenario => scenario.Name == name).Plan;
+        Func<ulong, SimPlan> draw = Scenarios.All.Single(scenario => scenario.Name == name).BasePlan;
         bool losesQuorum = name == "splits" && random.Chance(1, 3);
         return (losesQuorum ? QuorumLossScenario.Plan(seed, Upgraded) : Upgraded(random.Next() >> 32)) with
         {

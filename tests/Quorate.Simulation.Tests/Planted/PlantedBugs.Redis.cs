@@ -149,6 +149,26 @@ internal static partial class PlantedBugs
             "if (!_hasSplit) {", "if (_hasSplit) {") { Scenario = "slots" },
         new("a-reply-overtakes-its-messages", 0, "MessageOrder.TryCompleteAsync",
             "OutboxOf(shard).Last)", "OutboxOf(shard).Trimmed)") { Scenario = "slots" },
+        new("a-moving-collection-misses-a-write", 0, "MirroredStore.Put",
+            "if (mirrored is not null) { store.Put(mirrored, value); }", "") { Scenario = "splits" },
+        new("a-renamed-collection-stays-in-its-slot", 0, "Dataset.Move",
+            "SlotMover.NoteMisplaced(this, to);", "") { Scenario = "splits" },
+        new("a-moved-key-never-expires", 0, "SlotMover.MoveKey",
+            "store.Put(_row.Written, default);", "") { Scenario = "splits" },
+        new("a-scan-misses-the-moved-keys", 0, "KeyWalk.OpenShard",
+            "shard.StoredSlots.Last", "shard.Slots.Last") { Scenario = "splits" },
+        new("a-converted-shard-serves-an-unsharded-door", 0,
+        [
+            new("RedisMachine.ApplyOwn", "(flags & CommandBatch.Own) == 0 ? 0", "flags < 0 ? 0"),
+            new("StructureReader.IsElsewhere", ": _data.Head.WasConverted", ": false"),
+        ]) { Scenario = "splits" },
+        new("a-draft-misses-the-move-of-a-collection", 0, "PartKey.StampOf", "* SlotFactor", "* SlotFactor * 0")
+        {
+            Test = new(
+                RedisTests,
+                "Quorate.Redis.Tests.Door.ConvertedSessionTests.A_readers_script_notices_that_its_collection_has_moved",
+                "no simulated user is limited to reads"),
+        },
         new("nobody-calls-who-waits-for-a-key", 0, "RedisKeyspace.Changed",
             "if (Blocked.HasAny) { Blocked.Wake(database, key, name); }", "") { Scenario = "redis" },
     ];

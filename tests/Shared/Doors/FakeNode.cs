@@ -300,6 +300,17 @@ internal sealed class FakeNode : INodeClient
         lock (_gate) { write(_store); }
     }
 
+    /// <summary>Does what the host does with the machine in an entry of its own.</summary>
+    public void ApplyAsHost(Action<IStateMachine, IStoreWriter> apply)
+    {
+        lock (_gate)
+        {
+            _applied = _applied.Next;
+            apply(_machine, _store);
+            _machine.Finish(_store);
+        }
+    }
+
     public IDisposable Subscribe(ShardId shard, Action published)
     {
         if (LedgerOf(shard) is { } ledger) { return ledger.Subscribe(Shard, published); }

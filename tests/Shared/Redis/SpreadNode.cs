@@ -27,7 +27,9 @@ internal sealed class SpreadNode : INodeClient
         ]);
     }
 
-    public KeyspaceList Keyspaces { get; private set; }
+    public SpreadNode(KeyspaceList keyspaces, params FakeNode[] groups) => (Keyspaces, _groups) = (keyspaces, groups);
+
+    public KeyspaceList Keyspaces { get; set; }
 
     /// <summary>Its list has the last two groups in each other's place.</summary>
     public bool TakesGroupsForEachOther

@@ -9,10 +9,14 @@ internal sealed partial class BatchRunner
     private bool _hasScripts;
     private bool _hasTransactions;
     private bool _callsUnloadedScript; // Whether only EVAL has sent a script of the batch, so that a shard may lack it.
+    private bool _hasUnnotedScripts; // Whether the keyspace was unsharded when a script was added.
     private bool _returnsData; // Whether a reply may have any size.
     private int _riding; // Reads among the batch's writes.
     private bool _isBrief = true; // Whether a view answers the batch so quickly that any thread may do it.
     private bool _isPolling; // Whether all writes of the batch are polls.
+
+    /// <summary>True if the batch has a <see cref="PipelinedTransaction"/>.</summary>
+    public bool HasTransactions => _hasTransactions;
 
     /// <summary>Adds a command. False: the batch must run first.</summary>
     /// <remarks>Short reads ride along with the writes before them. Other reads take a view afterwards.</remarks>
@@ -58,6 +62,7 @@ internal sealed partial class BatchRunner
         if (spec.HasAny(CommandTraits.Scripting))
         {
             _hasScripts = true;
+            _hasUnnotedScripts |= _keyspace.Sharded is null;
             _callsUnloadedScript |= CrossSlotRunner.Serves(session) && CrossSlotRunner.Drafts(session)
                 && _keyspace.RecentScripts.IsUnloaded(words);
         }
@@ -104,6 +109,6 @@ internal sealed partial class BatchRunner
         _specs.Clear();
         if (_specs.Capacity > session.Output.Client.KeptBytes / sizeof(long)) { _specs.Capacity = 0; }
         (_riding, _returnsData) = (0, false);
-        (_isBrief, _isPolling, _hasScripts) = (true, false, false);
+        (_isBrief, _isPolling, _hasScripts, _hasUnnotedScripts) = (true, false, false, false);
     }
 }

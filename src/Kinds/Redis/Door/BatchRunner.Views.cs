@@ -23,9 +23,9 @@ internal sealed partial class BatchRunner
 
     private ValueTask<ReadResult> ReadAsync(ShardId shard)
     {
-        // What the client has seen is known for one shard only.
+        // What the client has seen is known for one shard only. A SCAN must not go back to before a key has moved.
         bool isSession = session.ReadsHere && !_hasUnseen && !session.Access.IsNew && session.Tracking.Mode is null &&
-            _keyspace.Sharded is null && !IsWriting;
+            _keyspace.Sharded is null && !IsWriting && !_keyspace.IsGrowing;
         _isLinearizable = !isSession;
         ReadLevel level = isSession
             ? ReadLevel.Session(SessionToken.Empty.With(_seen.Shard, _seen.Entry.Value))

@@ -141,7 +141,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
                 string? refusal = await session.Access.ObjectionToUserAsync(shard).ConfigureAwait(false);
                 if (_hasScripts || _hasTransactions) { refusal ??= await CopyErrorAsync(Batch).ConfigureAwait(false); }
                 if (refusal is not null) { return RefuseUser(refusal); }
-                if (_callsUnloadedScript) { await LoadScriptsAsync().ConfigureAwait(false); }
+                if (_callsUnloadedScript || _hasUnnotedScripts) { await LoadScriptsAsync().ConfigureAwait(false); }
                 Keyspace current = _keyspace.Sharded!;
                 Route route = Router.Choose(current, Batch, IsWriting, out KeyspaceGroup only);
                 if (route != Route.OneShard) { return await DispatchAsync(route, current).ConfigureAwait(false); }

@@ -217,6 +217,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// </summary>
     public Keyspace? Sharded => _sharded;
 
+    /// <summary>True while it is getting more shards at an operator's request.</summary>
+    public bool IsGrowing => _known is { WantedShards: > 0 };
+
     /// <summary>The keyspace as drafts see it. Without shards, it has one with only the slot 0.</summary>
     public Keyspace? Drafted =>
         _sharded ?? (_known is { } whole ? whole with { Groups = [new(whole.Shard, default)] } : null);
@@ -319,12 +322,13 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// <summary>
     /// A group has other slots than it was believed to have: waits until requests can be parted anew. The group that is split knows that first, then all others hear it from the cluster's map.
     /// </summary>
-    /// <param name="believed">Whose groups were asked.</param>
+    /// <param name="believed">Whose groups were asked; null if it was unsharded.</param>
     /// <param name="attempt">0, 1 and so on, for one request.</param>
     /// <returns>False: it has waited long enough.</returns>
     public async ValueTask<bool> WaitForSplitAsync(Keyspace? believed, int attempt)
     {
         if (!TryFind(out _, out _) || !ReferenceEquals(_sharded, believed)) { return true; }
+        if (believed is null && _known is { Splitting: not null } whole && HasSplit(whole.Shard)) { believed = whole; }
         if (believed?.AfterSplit() is { } split && !ReferenceEquals(split, believed))
         {
             Use(split);
@@ -370,12 +374,34 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         if (hasLost) { InvalidateAll(); }
     }
 
+    private bool HasSplit(ShardId first)
+    {
+        using IReadView? view = ShardClient.OpenNow(first);
+        try
+        {
+            return view is not null && StructureReader.SlotsOf(view)?.Last > 0;
+        }
+        catch (CorruptFileException damage)
+        {
+            ReportDamage(damage, first);
+            return false;
+        }
+    }
+
     // Whoever waits for a key must hear of a new group's before he looks there.
     private void Use(Keyspace keyspace)
     {
-        bool areOthers = _sharded is { } before && before.Groups != keyspace.Groups;
+        bool areOthers = _sharded is { } before
+            ? before.Groups != keyspace.Groups
+            : keyspace.IsSpread && keyspace.Shard == _attached;
         foreach (ShardId shard in keyspace.AllShards) { _listeners.Attach(shard, this); }
-        _sharded = keyspace.IsSpread ? keyspace : null;
+        lock (_attaching)
+        {
+            // The door may learn of the first split before the map does, and sessions rely on it from then on.
+            if (!keyspace.IsSpread && _sharded?.Shard == keyspace.Shard) { return; }
+            _sharded = keyspace.IsSpread ? keyspace : null;
+        }
+
         if (!areOthers) { return; }
 
         // The new shard may have applied entries before this member knew of it.

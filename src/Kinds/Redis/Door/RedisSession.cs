@@ -513,6 +513,12 @@ internal sealed class RedisSession
             return true;
         }
 
+        if (Keyspace.IsGrowing)
+        {
+            _reply.Error(MemoryLimit.GrowingError);
+            return false;
+        }
+
         ReadResult read = await Keyspace.Node.ReadAsync(first, ReadLevel.Linearizable).ConfigureAwait(false);
         if (read.View is not { } view)
         {

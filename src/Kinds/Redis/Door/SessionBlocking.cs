@@ -170,7 +170,10 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
         {
             if (!KeyRouting.TryFindShard(_keyspace, words, out KeyspaceGroup group, out Keyspace? believed, out _))
             {
-                return words;
+                // The keyspace may have become sharded meanwhile.
+                return believed is not null && CrossSlotRunner.IsAllowed(session)
+                    ? await ResolveAsync(CommandTable.Resolve(command)!, command).ConfigureAwait(false)
+                    : words;
             }
 
             var query = new KeysQuery(_keyspace, QueryCode.Resolve, session.Database, words, group.Slots.Last);

@@ -168,12 +168,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             return;
         }
 
-        foreach (Arguments keys in BySlot(words))
-        {
-            if (!await TryWatchAsync(words, keys).ConfigureAwait(false)) { return; }
-        }
-
-        reply.Ok();
+        if (await TryWatchAllAsync(words).ConfigureAwait(false)) { reply.Ok(); }
     }
 
     /// <summary>Queues a command in the open transaction, and writes the reply. False: it was refused.</summary>
@@ -210,6 +205,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
 
             transaction.Slot = all;
         }
+        else if (spec.IsOfMachine) { transaction.IsUnrouted = true; }
 
         if (DoorVerbs.Find(spec) is { } verb && (!spec.IsOfMachine || spec.Group == "pubsub"))
         {
@@ -247,12 +243,10 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
 
         int slot = transaction.Slot;
         foreach ((_, byte[] key, _) in _watched) { slot = CommandSlot.Join(slot, KeySlot.Of(key)); }
-        bool hasSlots = _keyspace.Sharded is not null && slot == CommandSlot.Several;
+        bool isRouted = _keyspace.Sharded is not null && !transaction.IsUnrouted;
+        bool hasSlots = isRouted && slot == CommandSlot.Several;
         bool isAcross = hasSlots || (transaction.HasScripts && session.Access.DraftsScripts);
         bool hasShardScripts = !isAcross && transaction.HasScripts && CrossSlotRunner.Serves(session);
-        PartStep.Watched[] watched = isAcross || hasShardScripts
-            ? [.. _watched.Select(static one => new PartStep.Watched(one.Database, one.Key, one.Changed.Value))]
-            : [];
         CommandBatch batch = hasShardScripts
             ? _keyspace.RecentScripts.ExpandFirstCalls(transaction.Batch, session.Access.Caller)
             : transaction.Batch;
@@ -284,13 +278,14 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             return;
         }
 
-        int count = transaction.Count; // The runner empties the batch.
         session.Audit.BeginTransaction(batch);
         session.Tracking.Begin(batch, isTransaction: true);
         BatchStatistics.NoteUses(session, batch);
-        if (isAcross || !await session.Runner.TryRunTransactionAsync(batch, slot).ConfigureAwait(false))
+        if (isAcross
+            || !await session.Runner.TryRunTransactionAsync(batch, isRouted ? slot : null).ConfigureAwait(false))
         {
-            await session.Runner.RunAcrossSlotsAsync(batch, watched).ConfigureAwait(false);
+            if (!isRouted && CrossSlotRunner.Serves(session)) { _keyspace.RecentScripts.Note(batch); }
+            await session.Runner.RunAcrossSlotsAsync(batch, batch.ReadWatched()).ConfigureAwait(false);
         }
 
         session.Audit.EndTransaction(_bytes.Written);
@@ -298,7 +293,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         if (transaction.Verbs.Count > 0 && !session.IsClosing &&
             _bytes.Written[0] == (byte)'*' && !_bytes.Written.StartsWith("*-1"u8))
         {
-            await InsertVerbsAsync(transaction, count).ConfigureAwait(false);
+            await InsertVerbsAsync(transaction).ConfigureAwait(false);
         }
     }
 
@@ -318,6 +313,16 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         });
     }
 
+    private async ValueTask<bool> TryWatchAllAsync(Arguments words)
+    {
+        foreach (Arguments keys in BySlot(words))
+        {
+            if (!await TryWatchAsync(words, keys).ConfigureAwait(false)) { return false; }
+        }
+
+        return true;
+    }
+
     // Watches those keys of a command that lie in one slot. False: the command has its error, or the connection ends.
     private async ValueTask<bool> TryWatchAsync(Arguments words, Arguments keys)
     {
@@ -327,6 +332,11 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
                 _keyspace, keys, out KeyspaceGroup group, out Keyspace? believed, out string objection))
             {
                 if (objection != CommandSlot.Crossed) { FailWatch(words); }
+                else if (CrossSlotRunner.IsAllowed(session))
+                {
+                    return await TryWatchAllAsync(words).ConfigureAwait(false); // The keyspace has become sharded.
+                }
+
                 reply.Error(objection);
                 return false;
             }
@@ -412,8 +422,9 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     }
 
     // What the connection answers has its place among the replies of the log.
-    private async ValueTask InsertVerbsAsync(Transaction transaction, int count)
+    private async ValueTask InsertVerbsAsync(Transaction transaction)
     {
+        int count = transaction.Count;
         byte[] replies = _bytes.ToArray();
         int at = RespScan.EndOfLine(replies, 0);
         _bytes.Clear();
@@ -458,6 +469,8 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         public bool IsSpoiled { get; set; }
 
         public int Slot { get; set; } = CommandSlot.None; // Of its keys, in a sharded keyspace.
+
+        public bool IsUnrouted { get; set; } // Whether the keyspace was unsharded when a command was queued.
 
         public bool HasScripts { get; set; }
 

@@ -76,7 +76,7 @@ public sealed class CommandBatch
 
     /// <summary>
     /// The last of the slots that its group has, as far as is known: a split takes the last ones away, so it tells one state of a group's slots from another. Null: it is not said, and does not
-    /// matter.
+    /// matter, except that a converted keyspace refuses a client's batch, whose door still believes in one shard.
     /// </summary>
     public int? LastSlot { get; set; }
 
@@ -117,6 +117,30 @@ public sealed class CommandBatch
         _commands.Clear(mostKept: maxKeptBytes);
         Count = 0;
         (LastSlot, MayCrossSlots) = (null, false);
+    }
+
+    /// <summary>Frees the memory of the commands, which <see cref="Write"/> has copied.</summary>
+    public void ReleaseCommands() => _commands.Clear(mostKept: 64 * 1024);
+
+    /// <summary>Takes the released commands back from that copy.</summary>
+    public void RestoreCommands(ReadOnlySpan<byte> command)
+    {
+        var reader = new ByteReader(command);
+        TrySkipHeader(ref reader, out _);
+        _commands.Raw(command[reader.Offset..]);
+    }
+
+    /// <summary>Returns the watched keys.</summary>
+    public PartStep.Watched[] ReadWatched()
+    {
+        var reader = new ByteReader(_watched.Written);
+        var keys = new PartStep.Watched[_watchedCount];
+        for (int i = 0; i < keys.Length; i++)
+        {
+            keys[i] = new(reader.U8(), reader.Bytes().ToArray(), reader.VarUInt());
+        }
+
+        return keys;
     }
 
     /// <summary>Adds a command.</summary>

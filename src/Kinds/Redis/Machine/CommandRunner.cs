@@ -154,6 +154,14 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
         throw new KeyLockedException();
     }
 
+    /// <summary>Has the door run a draft, if the first shard may have a script that no split has passed on.</summary>
+    public void SeekScriptInFirstShard()
+    {
+        if (!MayCrossSlots || data.Head is not { WasConverted: true, Slots.First: > 0 }) { return; }
+        CrossesSlots = true;
+        throw new KeyLockedException();
+    }
+
     /// <summary>Notes a pop or such a script. If the client has left, it ends the scope without any effect.</summary>
     public void TakeJob()
     {

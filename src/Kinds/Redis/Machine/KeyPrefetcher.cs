@@ -38,7 +38,8 @@ internal sealed class KeyPrefetcher(KeyCache cache)
 
     private void Prefetch(ReadOnlySpan<byte> key, CommandSpec spec, StateHead head, int database, IStoreReader store)
     {
-        StoreRows.Key(_row, head.SlotOf(key), head[database].Number, StoreRows.HashOf(key, head.Secret), key);
+        ulong hash = StoreRows.HashOf(key, head.Secret);
+        StoreRows.Key(_row, head.StoredSlotOf(key, database, hash), head[database].Number, hash, key);
         bool needsValue = spec.Name is not ("set" or "mset" or "setex" or "psetex" or "del" or "unlink");
         if (needsValue || !cache.TryGet(_row.Written, out _, out _)) { store.PrefetchFor(_row.Written, _row.Written); }
         _row.Clear(mostKept: 1024);

@@ -42,7 +42,11 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private long? _dateLead; // The last entry's stamp less its time of the shard's clock.
 
     /// <inheritdoc/>
-    protected override long? OwnDeadline => Earlier(KeysDue, _subscribersDue);
+    public int ConvertedPercent => Slots != default ? 100 : _head?.Conversion?.Percent ?? 0;
+
+    /// <inheritdoc/>
+    protected override long? OwnDeadline =>
+        _head?.Conversion is { HasLateWork: true } ? 0 : Earlier(KeysDue, _subscribersDue);
 
     /// <inheritdoc/>
     protected override DumpContent Dumps => RedisKind.Machine.Dumps;
@@ -97,7 +101,10 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             return;
         }
 
-        Invariant.Holds(_head.Slots.First == _slots.First && _head.Slots.Last <= _slots.Last, $"the state has keys of {_head.Slots}, its shard was made for {_slots}");
+        bool fits = _head.Slots.Last <= _slots.Last || (_slots == default && _head.WasConverted);
+        Invariant.Holds(
+            _head.Slots.First == _slots.First && fits,
+            $"the state has keys of {_head.Slots}, its shard was made for {_slots}");
         var data = new Dataset(store, _head);
         data.ReadAgenda();
         _due = data.NextDeadline;
@@ -107,7 +114,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     /// <remarks>The head, the members' addresses and subscriptions, and the user that a lock writes.</remarks>
     protected override bool IsHousekeeping(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
         row.SequenceEqual(StoreRows.Head) || row is [0x03, (byte)'n' or (byte)'p' or (byte)'P', ..]
-        || OutboxFormat.IsRow(row) || AccessBook.IsOpenDefault(row, value);
+        || OutboxFormat.IsRow(row) || SlotMover.IsRow(row) || AccessBook.IsOpenDefault(row, value);
 
     /// <inheritdoc/>
     protected override byte[][] DefinitionRows() => RedisReset.Definitions();
@@ -186,7 +193,9 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         // An entry's level can fall after an election, but the door has seen that all members support this one.
         if (mayCross) { data.Level = Math.Max(data.Level, FeatureLevel.CrossSlotEffects); }
         ulong origin = (flags & CommandBatch.HasOrigin) != 0 ? reader.VarUInt() : 0;
-        int last = (flags & CommandBatch.HasLast) != 0 ? reader.Count(SlotRange.Count) : data.Head.Slots.Last;
+        int last = (flags & CommandBatch.HasLast) != 0 ? reader.Count(SlotRange.Count)
+            : data.Head.WasConverted && (flags & CommandBatch.Own) == 0 ? 0
+            : data.Head.Slots.Last;
         AccessUser? user = UserOf(data, payload, flags, ref reader);
         if (reader.Failed || format != CommandBatch.Format)
         {
@@ -197,7 +206,9 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
 
         if (last != data.Head.Slots.Last)
         {
-            reply.U8((byte)(data.Database | CommandBatch.Part));
+            // The door of an unsharded keyspace admits a newcomer on any reply without this bit.
+            int nobody = last == 0 && user == AccessUser.Nobody ? CommandBatch.IsNobody : 0;
+            reply.U8((byte)(data.Database | CommandBatch.Part | nobody));
             reply.U32(0);
             return;
         }
@@ -263,6 +274,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         (data.Index, data.Level) = (index, _level);
         data.SetTime(due, _head.Origin is null ? 0 : due + _dateLead ?? 0);
         data.EndDue(Budgets.TimerRows);
+        if (_head.Conversion is { HasLateWork: true }) { new SlotMover(data, store).Move(); }
         data.WriteJournal(store);
         _due = data.NextDeadline;
     }
@@ -321,10 +333,27 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     }
 
     /// <inheritdoc/>
+    public void ConvertRows(in CommittedCommand command, IStoreWriter store)
+    {
+        if (ConvertedPercent == 100 || !MaySplit(store)) { return; }
+        Dataset data = BeginWithoutSteps(command, store);
+        if (data.Head.Conversion is null)
+        {
+            MemoryLimit.Remove(store); // A former cache still counts its bytes.
+            (data.Head.Conversion, data.Limit, _store) = (new(), null, null);
+            data = Begin(command, store);
+        }
+
+        new SlotMover(data, store).Move();
+        _due = data.NextDeadline;
+    }
+
+    /// <inheritdoc/>
     public void PrepareSplit(int slot, in CommittedCommand command, IStoreWriter store)
     {
         Dataset data = Begin(command, store);
-        if (IsPreparing(slot) || slot <= data.Head.Slots.First || slot > data.Head.Slots.Last) { return; }
+        SlotRange slots = data.Head.StoredSlots;
+        if (IsPreparing(slot) || ConvertedPercent < 100 || slot <= slots.First || slot > slots.Last) { return; }
         data.BeginToCount(slot);
         _due = data.NextDeadline;
     }
@@ -333,7 +362,8 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     public bool IsPreparing(int slot) => _head?.SplitAt == slot;
 
     /// <inheritdoc/>
-    public bool CanSplit(int slot) => _head is { IsCounting: false } head && head.SplitAt == slot;
+    public bool CanSplit(int slot) =>
+        _head is { IsCounting: false, Conversion: not { HasMisplaced: true } } head && head.SplitAt == slot;
 
     /// <inheritdoc/>
     /// <remarks>A cache knows how many bytes it has, and not in which slots.</remarks>
@@ -346,6 +376,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         (StateHead below, StateHead above) = _head!.Split();
         below.Write(store);
         _hasSplit = true;
+        if (_head.IsConverting) { _outbox.CopyEvents(store); }
         MemoryLimit.Remove(store);
         return
         [
@@ -353,8 +384,8 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             .. Settings.RowsOfEveryShard(store),
             .. _outbox.RowsOfNewShard(below.Slots.First),
             .. FunctionBook.Rows(store),
-            .. ScriptBook.Rows(store, MostScriptBytes),
-            .. WatchBook.RowsFrom(store, slot),
+            .. ScriptBook.Rows(store, below.WasConverted ? Budgets.ConvertedScriptBytes : MostScriptBytes),
+            .. WatchBook.RowsFrom(store, below, slot),
         ];
     }
 
@@ -484,6 +515,8 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
                 | (runner.CrossesSlots ? CommandBatch.Crosses : 0) | ReplyLimit.BitsOf(runner.NeededReplyRoom));
         }
 
+        // A small collection follows its key at once. Frequent renames would otherwise keep the split waiting.
+        if (data.Head.Conversion is { HasLateWork: true, Source: 0 }) { new SlotMover(data, store).Move(); }
         data.WriteJournal(store);
         if (!runner.IsAwaited && reply.Length > CommittedCommand.ShortReplyBytes) { reply.Clear(MostKeptBytes); }
         ReplyBytes = data.Memory.IsBounded ? runner.ReplySize : 0;
@@ -613,7 +646,8 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         _store = store;
         MemoryLimit? limit = _data?.Limit ?? MemoryLimit.Read(store);
         ChangeJournal? journal = _data is null ? ChangeJournal.Read(store) : _data.Journal;
-        _data = new Dataset(new MeteredStore(store, Pacer), _head!)
+        IStoreWriter rows = _head!.IsConverting ? new MirroredStore(store, _head) : store;
+        _data = new Dataset(new MeteredStore(rows, Pacer), _head)
         {
             Budgets = Budgets,
             Pacer = Pacer,
@@ -622,7 +656,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             History = HistoryEpoch.Read(store),
             Cache = _cache,
             Listener = _outbox,
-            Deletions = _head!.IsSpread ? listener : null,
+            Deletions = _head.IsSpread ? listener : null,
             IsHeadChanged = isHeadChanged,
             UsedSlots = _data?.UsedSlots ?? 0,
             Watches = new WatchBook(store),

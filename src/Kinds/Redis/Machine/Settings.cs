@@ -249,6 +249,12 @@ public static class Settings
     // A keyspace becomes a cache, or its limit another one.
     private static bool TryLimit(Call call, string? most, string? policy)
     {
+        if (call.Data.Head.IsConverting)
+        {
+            return (most is null or "0" && (policy is null || MemoryLimit.Find(policy) == EvictionPolicy.NoEviction))
+                || call.RefuseAtLimit(MemoryLimit.GrowingError);
+        }
+
         MemoryLimit? limit = call.Data.Limit;
         if (limit is null)
         {

@@ -93,7 +93,8 @@ public sealed class StructureReader
     public static SlotRange? SlotsOf(IStoreReader group) => StateHead.Read(group)?.Slots;
 
     /// <summary>True if the group has other slots than it was believed to have: nothing is answered here.</summary>
-    public bool IsElsewhere => _lastSlot is { } last && !_isBlank && last != _data.Head.Slots.Last;
+    public bool IsElsewhere =>
+        _lastSlot is { } last ? !_isBlank && last != _data.Head.Slots.Last : _data.Head.WasConverted;
 
     /// <summary>Keys that were looked for in this view: found, and not.</summary>
     public (int Found, int Missed) Looks => (_data.Found - _repeated.Found, _data.Missed - _repeated.Missed);

@@ -206,6 +206,24 @@ internal static class RedisScenario
         };
     }
 
+    /// <summary>The same, but half of the later seeds begin with one shard.</summary>
+    public static SimPlan SplitsOrConversion(ulong seed)
+    {
+        (SimPlan plan, var random) = (Splits(seed), new Prng(seed ^ 0xC0417));
+        if (seed < 100_000_000 || random.Chance(1, 2)) { return plan; }
+        return plan with
+        {
+            Options = plan.Options with { KeyspaceGroups = 1 },
+            Workloads =
+            [
+                .. plan.Workloads.Select(
+                    static one => one is RedisOrderWorkload order ? order with { ScansFromStart = true } : one),
+                new RedisGrowthWorkload { Clients = 4, ThinkMillis = 30 },
+            ],
+            Faults = [.. plan.Faults, new Conversions { Interval = TimeSpan.FromSeconds(random.Between(2, 8)) }],
+        };
+    }
+
     // Smaller seeds keep their runs.
     private static AutomaticSplits Automatic(Prng random) =>
         new() { Policy = new(Bytes: random.Chance(1, 3) ? 0 : random.Between(50, 500), BytesPerSecond: 50) };

@@ -32,7 +32,7 @@ internal static class RedisSimKind
             new(
                 "splits",
                 "Redis clients of a sharded keyspace whose shards are split repeatedly.",
-                RedisScenario.Splits),
+                RedisScenario.SplitsOrConversion) { BasePlan = RedisScenario.Splits },
             new(
                 "scale",
                 "Shards move and split on 5 to 9 members, which join, leave, crash and are lost for good.",

@@ -34,6 +34,7 @@ internal static class SmallBudgets
             PieceBytes = Draw(usual.PieceBytes, 1, 60),
             DroppedPending = Draw(usual.DroppedPending, 1, 3),
             RelayedBytes = Draw(usual.RelayedBytes, 60, 200),
+            MovedRows = 2 + random.Below(12), // A full step would convert a whole simulated keyspace.
         };
 
         int Draw(int full, int least, int most) => random.Chance(1, 3) ? least + random.Below(most - least + 1) : full;

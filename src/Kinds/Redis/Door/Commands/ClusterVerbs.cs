@@ -83,9 +83,10 @@ internal static class ClusterVerbs
 
             var batch = new CommandBatch();
             Core.Keyspace? sharded = session.Keyspace.Sharded;
-            if (sharded is not null && Numbers.TryInteger(words[2], out long slot) && slot is >= 0 and < KeySlot.Count)
+            if (sharded is not null)
             {
-                KeyspaceGroup group = sharded.GroupOf((int)slot);
+                bool isSlot = Numbers.TryInteger(words[2], out long slot) && slot is >= 0 and < KeySlot.Count;
+                KeyspaceGroup group = sharded.GroupOf(isSlot ? (int)slot : 0);
                 shard = group.Shard;
                 batch.LastSlot = KeyRouting.LastSlotOf(session.Keyspace, group);
             }

@@ -27,7 +27,12 @@ internal sealed class BatchRouter(RedisSession session)
 
         Words.Clear(default); // An idle connection must not keep a large batch alive.
         shard = first.Shard;
-        if (!session.IsCluster || first.IsTransaction) { return isOneStep ? first.Route : Route.InOrder; }
+
+        // A cluster client's transaction follows other commands only if they were collected before a conversion.
+        if (!session.IsCluster || first.IsTransaction || session.Runner.HasTransactions)
+        {
+            return isOneStep ? first.Route : Route.InOrder;
+        }
 
         // A cluster client that has fetched the slot map belongs at the leader, except for reads after READONLY.
         bool needsLeader = session.FollowsMap && (isWriting || !session.ReadsHere);

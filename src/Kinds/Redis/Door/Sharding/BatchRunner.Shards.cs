@@ -57,7 +57,8 @@ internal sealed partial class BatchRunner
 
     private async ValueTask LoadScriptsAsync()
     {
-        _callsUnloadedScript = false;
+        if (_hasUnnotedScripts) { _keyspace.RecentScripts.Note(Batch); }
+        (_callsUnloadedScript, _hasUnnotedScripts) = (false, false);
         foreach (Arguments words in Batch.First(Batch.Count))
         {
             await _keyspace.RecentScripts.LoadAsync(_keyspace, words, session.Access.Caller).ConfigureAwait(false);

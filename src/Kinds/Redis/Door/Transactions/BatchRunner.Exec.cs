@@ -9,14 +9,26 @@ namespace Quorate.Redis.Door;
 internal sealed partial class BatchRunner
 {
     /// <summary>Runs a transaction as one command of the log, and writes its reply.</summary>
-    /// <returns>False if it must run across slots, because a script needs another slot. Nothing has happened.</returns>
+    /// <returns>
+    /// False if it must run across slots, because a script needs another slot or the keyspace has become sharded.
+    /// Nothing has happened.
+    /// </returns>
     /// <param name="transaction">Its commands and watched keys.</param>
-    /// <param name="slot">The slot of its keys, in a sharded keyspace.</param>
-    public async ValueTask<bool> TryRunTransactionAsync(CommandBatch transaction, int slot)
+    /// <param name="slot">The slot of its keys; null if it was queued for an unsharded keyspace.</param>
+    public async ValueTask<bool> TryRunTransactionAsync(CommandBatch transaction, int? slot)
     {
         _crossesSlots = false;
-        for (int attempt = 0; await TryRunAsync(transaction, slot).ConfigureAwait(false) is { } believed; attempt++)
+        for (int attempt = 0; ; attempt++)
         {
+            if (!_keyspace.TryFind(out ShardId first, out string objection))
+            {
+                reply.Error(objection);
+                break;
+            }
+
+            Keyspace? believed = _keyspace.Sharded;
+            if (believed is not null && slot is null) { return false; }
+            if (await TryRunAsync(transaction, slot ?? 0, first, believed).ConfigureAwait(false)) { break; }
             if (await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
             reply.Error(CommandSlot.Elsewhere);
             break;
@@ -49,30 +61,23 @@ internal sealed partial class BatchRunner
         }
     }
 
-    // Returns the keyspace by which the shard was chosen, if the shard has other slots by now. Then nothing was done.
-    private async ValueTask<Keyspace?> TryRunAsync(CommandBatch transaction, int slot)
+    // Returns false if the shard has other slots by now. Then nothing was done.
+    private async ValueTask<bool> TryRunAsync(CommandBatch transaction, int slot, ShardId shard, Keyspace? sharded)
     {
-        if (!_keyspace.TryFind(out ShardId shard, out string objection))
-        {
-            reply.Error(objection);
-            return null;
-        }
-
-        Keyspace? sharded = _keyspace.Sharded;
         if (sharded is not null)
         {
             if ((await session.Access.ObjectionToUserAsync(shard).ConfigureAwait(false)
                 ?? await CopyErrorAsync(transaction).ConfigureAwait(false)) is { } refused)
             {
                 reply.Error(refused);
-                return null;
+                return true;
             }
 
             shard = Address(transaction, sharded.GroupOf(Math.Max(0, slot)), first: shard);
         }
 
         WriteCommand(transaction, isTransaction: true);
-        if (sharded is null) { transaction.Clear(); } // Only a sharded keyspace may need the commands again.
+        if (sharded is null) { transaction.ReleaseCommands(); } // Only a conversion needs them again.
         ProposeResult result;
         do
         {
@@ -83,18 +88,19 @@ internal sealed partial class BatchRunner
         while (result.Outcome == RequestOutcome.Done && TakeReply(result.Reply.Span, out _) && IsLocked
             && !_crossesSlots && await WaitForLockAsync(shard).ConfigureAwait(false));
 
+        if (sharded is null && IsElsewhere) { transaction.RestoreCommands(_buffers.Command.Written); }
         ReleaseCommand();
         EndLockWait();
         if (result.Outcome != RequestOutcome.Done)
         {
             Fail(result.Outcome, replies: 1);
-            return null;
+            return true;
         }
 
         if (IsLocked && !_crossesSlots) { reply.Error(Locked); }
-        if (IsElsewhere) { return sharded; }
+        if (IsElsewhere) { return false; }
         HasWritten = true;
         _keyspace.Access.Log.Take(session);
-        return null;
+        return true;
     }
 }

@@ -128,6 +128,11 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
     // hold locks in the other shards meanwhile.
     private async ValueTask<bool> WaitForMapAsync(Keyspace sharded, int moves)
     {
+        if (sharded.Groups is [{ Slots.Last: 0 }])
+        {
+            return await keyspace.WaitForSplitAsync(believed: null, moves).ConfigureAwait(false);
+        }
+
         if (!ReferenceEquals(_outdated.Map, sharded)) { _outdated = (sharded, keyspace.Scheduler.GetTimestamp()); }
         bool hasTime = keyspace.Scheduler.GetElapsedTime(_outdated.Since) < LockWait.Limit;
         return await keyspace.WaitForSplitAsync(sharded, moves).ConfigureAwait(false)

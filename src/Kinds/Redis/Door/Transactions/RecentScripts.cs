@@ -36,6 +36,9 @@ internal sealed class RecentScripts
         }
     }
 
+    /// <summary>Does the same for commands that arrived before the keyspace became sharded.</summary>
+    public void Note(CommandBatch batch) => batch.ForEach(words => Note(CommandTable.Resolve(words)!, words));
+
     /// <summary>Returns the EVAL that does the same as an EVALSHA, or null if the user can send none.</summary>
     public Arguments? Expand(Arguments words, AccessUser user)
     {

@@ -57,7 +57,7 @@ internal static class DatabaseCommands
     // The door sends WATCH through the log only to mark absent keys. It reads their versions from a view afterwards.
     public static void Watch(Call call)
     {
-        if (!call.Runner.IsAtomic || call.IsNested)
+        if (!call.Runner.IsAtomic || call.IsNested || call.Data.Draft is not null)
         {
             call.Refuse("ERR 'watch' is answered by the connection, not here");
             return;

@@ -60,6 +60,7 @@ internal static class ScriptCommands
         string hash = Encoding.Latin1.GetString(call[1]).ToLowerInvariant();
         if (hash.Length != 40 || ScriptBook.Find(call.Data, hash) is not { } script)
         {
+            call.Runner.SeekScriptInFirstShard();
             call.Refuse("NOSCRIPT No matching script. Please use EVAL.");
             return;
         }

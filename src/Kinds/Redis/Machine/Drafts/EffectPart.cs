@@ -35,6 +35,7 @@ internal enum PartNeeds : byte
 /// <param name="stamp">See <see cref="StampOf"/>.</param>
 internal sealed class PartKey(int database, ReadOnlyMemory<byte> name, ulong stamp)
 {
+    private const ulong SlotFactor = 0x9E3779B97F4A7C15; // A conversion changes only the slot of a key's collection.
     private const int DatabaseShift = 48;
 
     /// <summary>Its database.</summary>
@@ -69,7 +70,8 @@ internal sealed class PartKey(int database, ReadOnlyMemory<byte> name, ulong sta
 
     /// <summary>A number that changes with a key's record. It is 0 for an absent key, and only then.</summary>
     public static ulong StampOf(Entry entry) => !entry.IsThere ? 0
-        : unchecked(1 + entry.Head.Changed.Value + ((ulong)entry.Shard[entry.Database].Number << DatabaseShift));
+        : unchecked(1 + entry.Head.Changed.Value + ((ulong)entry.Shard[entry.Database].Number << DatabaseShift)
+            + (entry.Shard.IsConverting ? (ulong)StateHead.SlotOfRows(entry.Head.Rows) * SlotFactor : 0));
 }
 
 /// <summary>What a draft has read in one shard, and what it changes there.</summary>

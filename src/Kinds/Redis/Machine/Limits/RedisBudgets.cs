@@ -56,6 +56,12 @@ public sealed record RedisBudgets
     /// <summary>The keys that one timer counts for a split.</summary>
     public int CountedKeys { get; init; } = 10_000;
 
+    /// <summary>The rows, or KiB, that one step of a conversion moves to their slots.</summary>
+    public int MovedRows { get; init; } = 1000;
+
+    /// <summary>The bytes of scripts that a split passes on in a converted keyspace.</summary>
+    public int ConvertedScriptBytes { get; init; } = 16 * 1024 * 1024;
+
     /// <summary>The expired hash fields that a command removes. It leaves more to timers.</summary>
     public int RemovedFields { get; init; } = 32;
 

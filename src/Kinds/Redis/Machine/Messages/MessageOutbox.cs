@@ -93,6 +93,10 @@ internal sealed class MessageOutbox(IChangeListener? door) : IChangeListener
         return true;
     }
 
+    /// <summary>Copies the choice of keyspace events from the settings, before the keyspace's first split.</summary>
+    public void CopyEvents(IStoreWriter store) =>
+        Store(_head with { Version = _head.Version + 1, Events = Settings.ReadEvents(store) }, store);
+
     /// <summary>Returns the rows with which the new shard of a split continues the events and messages.</summary>
     public (byte[] Key, byte[] Value)[] RowsOfNewShard(int parentSlot)
     {

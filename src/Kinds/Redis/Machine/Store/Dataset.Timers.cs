@@ -15,6 +15,8 @@ internal sealed partial class Dataset
     /// <summary>When the machine has to look at the agenda again; never too late.</summary>
     public long? NextDeadline { get; private set; }
 
+    private SlotRange Slots => head.StoredSlots;
+
     /// <summary>Removes a piece of what was flushed. False if there is none, or a script is under way.</summary>
     public bool TryRemoveEmptied(int most)
     {
@@ -27,12 +29,12 @@ internal sealed partial class Dataset
     public List<(int Database, byte[] Key)> FirstToEnd(int most)
     {
         var found = new List<(int, byte[])>();
-        IEnumerable<int> slots = Enumerable.Range(0, head.Slots.Last - head.Slots.First + 1);
+        IEnumerable<int> slots = Enumerable.Range(0, Slots.Last - Slots.First + 1);
         if (_ends.Length > 0) { slots = slots.Where(slot => _ends[slot] < long.MaxValue); } // Not in their order: they differ between replicas, and what goes must not.
         foreach (int slot in slots)
         {
-            StoreRows.Agenda(_row, head.Slots.First + slot, _ends.Length > 0 ? _ends[slot] : 0, 0, 0, default);
-            StoreRows.AgendaEnd(_otherRow, head.Slots.First + slot);
+            StoreRows.Agenda(_row, Slots.First + slot, _ends.Length > 0 ? _ends[slot] : 0, 0, 0, default);
+            StoreRows.AgendaEnd(_otherRow, Slots.First + slot);
             using ICursor cursor = store.OpenCursor(_row.Written, _otherRow.Written);
             for (bool isValid = cursor.SeekFirst(); isValid && found.Count < most; isValid = cursor.Next())
             {
@@ -49,17 +51,17 @@ internal sealed partial class Dataset
     /// <summary>Finds out what is the next on the agenda.</summary>
     public void ReadAgenda()
     {
-        _ends = new long[head.Slots.Last - head.Slots.First + 1];
+        _ends = new long[Slots.Last - Slots.First + 1];
         Array.Fill(_ends, long.MaxValue);
-        StoreRows.Agenda(_row, head.Slots.First, 0, 0, 0, default);
-        StoreRows.AgendaEnd(_otherRow, head.Slots.Last);
+        StoreRows.Agenda(_row, Slots.First, 0, 0, 0, default);
+        StoreRows.AgendaEnd(_otherRow, Slots.Last);
         using (ICursor cursor = store.OpenCursor(_row.Written, _otherRow.Written))
         {
             for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Seek(_row.Written))
             {
                 int slot = StoreRows.SlotIn(cursor.Key);
-                if (StoreRows.IsAgenda(cursor.Key)) { _ends[slot - head.Slots.First] = StoreRows.ReadAgenda(cursor.Key, out _, out _); }
-                if (slot == head.Slots.Last) { break; }
+                if (StoreRows.IsAgenda(cursor.Key)) { _ends[slot - Slots.First] = StoreRows.ReadAgenda(cursor.Key, out _, out _); }
+                if (slot == Slots.Last) { break; }
                 StoreRows.Slot(_row, slot + 1);
             }
         }
@@ -80,9 +82,10 @@ internal sealed partial class Dataset
         var due = new List<(byte[] Row, int Database, byte[] Key)>();
         var looked = new List<int>();
         bool hasMetLock = false;
-        for (int slot = head.Slots.First; slot <= head.Slots.Last && due.Count < most; slot++)
+        (int first, int last) = Slots;
+        for (int slot = first; slot <= last && due.Count < most; slot++)
         {
-            if (_ends[slot - head.Slots.First] > Clock) { continue; }
+            if (_ends[slot - first] > Clock) { continue; }
             looked.Add(slot);
             hasMetLock |= ReadDue(slot, most, due);
         }
@@ -102,7 +105,7 @@ internal sealed partial class Dataset
         if (head.IsCounting) { CountAbove(); }
         foreach (int slot in looked)
         {
-            ref long end = ref _ends[slot - head.Slots.First];
+            ref long end = ref _ends[slot - Slots.First];
             StoreRows.AgendaEnd(_otherRow, slot);
             using ICursor cursor = store.OpenCursor(AgendaStart(slot), _otherRow.Written);
             end = cursor.SeekFirst() ? StoreRows.ReadAgenda(cursor.Key, out _, out _) : long.MaxValue;
@@ -139,7 +142,7 @@ internal sealed partial class Dataset
     {
         int left = Budgets.CountedKeys;
         int slot = StoreRows.SlotIn(head.CountedTo);
-        for (; slot <= head.Slots.Last && left > 0; slot = SlotBehind(slot))
+        for (; slot <= Slots.Last && left > 0; slot = SlotBehind(slot))
         {
             StoreRows.Keys(_row, slot);
             StoreRows.KeysEnd(_otherRow, slot);
@@ -163,14 +166,14 @@ internal sealed partial class Dataset
         }
 
         StoreRows.Slot(_row, slot);
-        head.CountedTo = slot > head.Slots.Last ? StoreRows.Upper.ToArray() : _row.ToArray();
+        head.CountedTo = slot > Slots.Last ? StoreRows.Upper.ToArray() : _row.ToArray();
         IsHeadChanged = true;
     }
 
     // The rows before it are deleted, and a cursor would step over them as long as files have them.
     private ReadOnlySpan<byte> AgendaStart(int slot)
     {
-        StoreRows.Agenda(_row, slot, _ends[slot - head.Slots.First], 0, 0, default);
+        StoreRows.Agenda(_row, slot, _ends[slot - Slots.First], 0, 0, default);
         return _agendaFloor is { } floor && StoreRows.SlotIn(floor) == slot && _row.Written.SequenceCompareTo(floor) < 0
             ? floor
             : _row.Written;
@@ -197,15 +200,15 @@ internal sealed partial class Dataset
     {
         if (head.Emptied.Count == 0) { return; }
         uint number = head.Emptied[0];
-        int slot = _emptying?.Database == number ? _emptying.Value.Slot : head.Slots.First;
-        for (int left = most; slot <= head.Slots.Last; slot = SlotBehind(slot))
+        int slot = _emptying?.Database == number ? _emptying.Value.Slot : Slots.First;
+        for (int left = most; slot <= Slots.Last; slot = SlotBehind(slot))
         {
             left -= RemoveEmptied(number, slot, left);
             if (left <= 0) { break; }
         }
 
         _emptying = (number, slot);
-        if (slot <= head.Slots.Last) { return; }
+        if (slot <= Slots.Last) { return; }
         head.Emptied.RemoveAt(0);
         IsHeadChanged = true;
     }
@@ -213,11 +216,11 @@ internal sealed partial class Dataset
     // The next one that has any rows; if there is none, the one behind the last.
     private int SlotBehind(int slot)
     {
-        if (slot == head.Slots.Last) { return slot + 1; }
+        if (slot == Slots.Last) { return slot + 1; }
         StoreRows.Slot(_row, slot + 1);
-        StoreRows.Slot(_otherRow, head.Slots.Last + 1);
+        StoreRows.Slot(_otherRow, Slots.Last + 1);
         using ICursor cursor = store.OpenCursor(_row.Written, _otherRow.Written);
-        return cursor.SeekFirst() ? StoreRows.SlotIn(cursor.Key) : head.Slots.Last + 1;
+        return cursor.SeekFirst() ? StoreRows.SlotIn(cursor.Key) : Slots.Last + 1;
     }
 
     private int RemoveEmptied(uint number, int slot, int most)
@@ -287,13 +290,18 @@ internal sealed partial class Dataset
     private void PutAgendaRow(int slot, long time)
     {
         Writer.Put(_otherRow.Written, default);
-        if (_agendaFloor is { } floor && StoreRows.SlotIn(floor) == slot &&
-            _otherRow.Written.SequenceCompareTo(floor) < 0)
+        NoteAgendaRow(_otherRow.Written, slot, time);
+    }
+
+    /// <summary>Makes the timers find a row that was added to the agenda.</summary>
+    public void NoteAgendaRow(ReadOnlySpan<byte> row, int slot, long time)
+    {
+        if (_agendaFloor is { } floor && StoreRows.SlotIn(floor) == slot && row.SequenceCompareTo(floor) < 0)
         {
             _agendaFloor = null;
         }
 
-        ref long first = ref _ends[slot - head.Slots.First];
+        ref long first = ref _ends[slot - Slots.First];
         first = Math.Min(first, time);
         if (NextDeadline is not { } next || time < next) { NextDeadline = time; }
     }

@@ -304,7 +304,8 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     /// <summary>A key of the current database will be looked up after a few others.</summary>
     public void Prefetch(ReadOnlySpan<byte> key)
     {
-        StoreRows.Key(_row, head.SlotOf(key), head[Database].Number, StoreRows.HashOf(key, head.Secret), key);
+        ulong hash = StoreRows.HashOf(key, head.Secret);
+        StoreRows.Key(_row, head.StoredSlotOf(key, Database, hash), head[Database].Number, hash, key);
         store.Prefetch(_row.Written);
     }
 
@@ -377,6 +378,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         to.Head = from.Head;
         Save(to, from.Body);
         Forget(from, old);
+        if (head.IsConverting && old.Rows != 0) { SlotMover.NoteMisplaced(this, to); }
     }
 
     /// <summary>Tells who listens that something has happened to a key.</summary>
@@ -420,8 +422,8 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         for (int i = 0; i < StateHead.Databases; i++) { isAll &= i == database || head[i].Keys == 0; }
         if (isAll)
         {
-            StoreRows.Slot(_row, head.Slots.First); // Others may lie there that a new group is still to get.
-            StoreRows.Slot(_otherRow, head.Slots.Last + 1);
+            StoreRows.Slot(_row, Slots.First); // Others may lie there that a new group is still to get.
+            StoreRows.Slot(_otherRow, Slots.Last + 1);
             PlainWriter.DeleteRange(_row.Written, _otherRow.Written);
             Limit?.Add(-Limit.Used);
             Cache?.Clear();
@@ -471,7 +473,9 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         int slot = head.SlotOf(key.Span);
         UsedSlots |= 1UL << (slot % 64);
         StateHead shard = Draft is null ? head : UseClockOf(Draft.ShardOf(slot).Head);
-        entry.Begin(shard, database, key, slot, StoreRows.HashOf(key.Span, shard.Secret));
+        ulong hash = StoreRows.HashOf(key.Span, shard.Secret);
+        if (shard.IsConverting) { slot = shard.StoredSlotOf(key.Span, database, hash); }
+        entry.Begin(shard, database, key, slot, hash);
         KeyOf(entry);
         Cost += CostOfLook;
         if (Cache is { } cache && cache.TryGet(_row.Written, out long changed, out _)) { entry.SetPlain(new LogIndex((ulong)changed)); }

@@ -29,6 +29,7 @@ internal static class DumpedRows
     /// <summary>Returns the feature level that a well-formed row needs.</summary>
     public static int LevelOf(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
         OutboxFormat.IsRow(row) || IsOfStagedCopy(row, value) ? FeatureLevel.FifthRelease :
+        row.SequenceEqual(StoreRows.Head) && StateHead.Read(value).Conversion is not null ? FeatureLevel.FifthRelease :
         row.SequenceEqual(ChangeJournal.EpochsRow) ? FeatureLevel.HistoryEpochs :
         row.SequenceEqual(StoreRows.Head) && StateHead.Read(value).Origin is not null ? FeatureLevel.AgreedTime :
         (row is [0x02, _, _, (byte)'k', ..] && KeyHead.Read(value, out _).Type is KeyType.Json or KeyType.Bloom)

@@ -19,7 +19,7 @@ internal sealed class KeyWalk : IDisposable
     /// <param name="data">The databases.</param>
     /// <param name="from">The least place.</param>
     public KeyWalk(Dataset data, ulong from)
-        : this(data, from, data.Head.Slots.Last)
+        : this(data, from, data.Head.IsSpread ? data.Head.Slots.Last : SlotRange.Count - 1)
     {
     }
 
@@ -41,8 +41,9 @@ internal sealed class KeyWalk : IDisposable
     /// <summary>A place of chance where there may be keys.</summary>
     public static ulong AnyPlace(Dataset data, Prng random)
     {
-        SlotRange slots = data.Head.Slots;
+        SlotRange slots = data.Head.StoredSlots;
         ulong hash = random.Next() >> (64 - StoreRows.HashBits);
+        if (data.Head.Conversion?.HasMoved(data.Head[data.Database].Number, hash) == false) { return hash; }
         return slots == default ? hash : hash | ((ulong)(slots.First + random.Below(slots.Last - slots.First + 1)) << StoreRows.HashBits);
     }
 
@@ -54,7 +55,7 @@ internal sealed class KeyWalk : IDisposable
     {
         while (!NextInShard())
         {
-            if (_last >= _end) { return false; }
+            if (_last >= _end || !_data.Head.IsSpread) { return false; }
             ICursor next = OpenShard((ulong)(_last + 1) << StoreRows.HashBits);
             _cursor.Dispose();
             _cursor = next;
@@ -69,7 +70,7 @@ internal sealed class KeyWalk : IDisposable
         var slot = (long)(from >> StoreRows.HashBits);
         StateHead shard =
             _data.Draft is { } draft ? _data.UseClockOf(draft.ReadWhole((int)Math.Min(slot, _end))) : _data.Head;
-        (_database, _last, _isBegun) = (shard[_data.Database].Number, Math.Min(_end, shard.Slots.Last), false);
+        (_database, _last, _isBegun) = (shard[_data.Database].Number, Math.Min(_end, shard.StoredSlots.Last), false);
         int first = shard.Slots.First;
         ulong hash = slot < first ? 0 : slot > _last ? End : from & (End - 1);
         StoreRows.Key(_next, (int)Math.Clamp(slot, first, _last), _database, hash, default);
@@ -83,7 +84,7 @@ internal sealed class KeyWalk : IDisposable
         while (_isBegun ? _cursor.Next() : _cursor.SeekFirst())
         {
             _isBegun = true;
-            if (_data.Head.IsSpread && !SkipOthers()) { return false; }
+            if (_last > 0 && !SkipOthers()) { return false; }
             _head = KeyHead.Read(_cursor.Head.Bytes, out _);
             _data.Cost += _cursor.Key.Length + _cursor.Head.Length;
             if (_head.Deadline == 0 || _head.Deadline > _data.Clock) { return true; }

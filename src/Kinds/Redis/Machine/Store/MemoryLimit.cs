@@ -37,6 +37,11 @@ public enum EvictionPolicy
 /// <remarks>A collection with rows of its own has their bytes in a row beside them, of kind 0, so that it goes at once however large it is.</remarks>
 public sealed class MemoryLimit
 {
+    /// <summary>The error for a limit that would keep the keyspace from getting its shards.</summary>
+    public const string GrowingError =
+        "ERR CONFIG SET failed (possibly related to argument 'maxmemory') - this keyspace is being sharded, and a "
+        + "cache cannot be split; try again after quorate keyspace update NAME --shards N has finished";
+
     internal const byte SizeKind = 0;
     private const long OwnBytes = 1024; // What a keyspace takes itself: a limit below it lets nothing in.
 

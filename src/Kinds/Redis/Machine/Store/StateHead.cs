@@ -8,7 +8,8 @@ namespace Quorate.Redis.Machine;
 /// that expire varuint | m varuint, m databases that are being emptied: number varuint | the version of users, varuint. Format 3, of a group that is about to be split, ends with the slot
 /// varuint | the row up to which keys from there on were counted, bytes | for each database such keys varuint, and those that expire varuint.
 /// The format's two highest bits are <see cref="HasLocks"/> and <see cref="HasOutcomes"/>. The third says that
-/// <see cref="Origin"/> follows the version of users, as a varint.
+/// <see cref="Origin"/> follows the version of users, as a varint. The fourth says that <see cref="Conversion"/>
+/// follows that.
 /// </summary>
 internal sealed class StateHead
 {
@@ -21,6 +22,7 @@ internal sealed class StateHead
     private const int LocksBit = 0x80;
     private const int OutcomesBit = 0x40;
     private const int OriginBit = 0x20;
+    private const int ConversionBit = 0x10;
     private const int SlotBits = 48; // From here on a number of rows has the slot of their key.
     private const ulong FirstDraftedRows = 1UL << (SlotBits - 1); // No shard counts so far.
 
@@ -52,6 +54,18 @@ internal sealed class StateHead
 
     /// <summary>True if the keyspace has other groups for other keys.</summary>
     public bool IsSpread => Slots != default;
+
+    /// <summary>Null unless the keyspace was created with one shard, and has been asked to grow.</summary>
+    public ConversionState? Conversion { get; set; }
+
+    /// <summary>True if the keyspace is still unsharded, but has rows in all slots.</summary>
+    public bool IsConverting => Conversion is not null && !IsSpread;
+
+    /// <summary>True for each shard of a keyspace that was unsharded once.</summary>
+    public bool WasConverted => Conversion is not null && IsSpread;
+
+    /// <summary>The slots in which its rows lie.</summary>
+    public SlotRange StoredSlots => IsConverting ? new(0, SlotRange.Count - 1) : Slots;
 
     /// <summary>The number that the next collection with rows of its own gets.</summary>
     public ulong NextRows { get; private set; } = 1;
@@ -115,7 +129,7 @@ internal sealed class StateHead
     {
         var reader = new ByteReader(record);
         byte first = reader.U8();
-        int format = first & ~(LocksBit | OutcomesBit | OriginBit);
+        int format = first & ~(LocksBit | OutcomesBit | OriginBit | ConversionBit);
         Invariant.Holds(format is >= Format and <= CountingFormat && reader.Remaining > 16, $"the state's record has format {format}; this build knows {Format} to {CountingFormat}");
         var head = new StateHead(BinaryPrimitives.ReadUInt128LittleEndian(reader.Raw(16))) { NextRows = reader.VarUInt(), NextDatabase = (uint)reader.VarUInt() };
         int count = reader.Count(Databases);
@@ -127,6 +141,7 @@ internal sealed class StateHead
         for (int left = reader.Count(int.MaxValue); left > 0 && !reader.Failed; left--) { head.Emptied.Add((uint)reader.VarUInt()); }
         head.UsersVersion = reader.VarUInt();
         if ((first & OriginBit) != 0) { head.Origin = reader.VarInt(); }
+        if ((first & ConversionBit) != 0) { head.Conversion = ConversionState.Read(ref reader); }
         (head.HasLocks, head.HasOutcomes) = ((first & LocksBit) != 0, (first & OutcomesBit) != 0);
         if (format != Format) { head = new(head, new(reader.Count(SlotRange.Count), reader.Count(SlotRange.Count))); }
         if (format == CountingFormat)
@@ -148,7 +163,7 @@ internal sealed class StateHead
         var record = new ByteWriter(128);
         byte format = SplitAt > 0 ? CountingFormat : IsSpread ? SpreadFormat : Format;
         int flags = (HasLocks ? LocksBit : 0) | (HasOutcomes ? OutcomesBit : 0) | (Origin is null ? 0 : OriginBit);
-        record.U8((byte)(format | flags));
+        record.U8((byte)(format | flags | (Conversion is null ? 0 : ConversionBit)));
         BinaryPrimitives.WriteUInt128LittleEndian(record.Reserve(16), Secret);
         record.VarUInt(NextRows);
         record.VarUInt(NextDatabase);
@@ -164,7 +179,8 @@ internal sealed class StateHead
         foreach (uint number in Emptied) { record.VarUInt(number); }
         record.VarUInt(UsersVersion);
         if (Origin is { } origin) { record.VarInt(origin); }
-        if (IsSpread)
+        Conversion?.Write(record);
+        if (format != Format)
         {
             record.VarUInt((ulong)Slots.First);
             record.VarUInt((ulong)Slots.Last);
@@ -197,7 +213,9 @@ internal sealed class StateHead
     public (StateHead Below, StateHead Above) Split()
     {
         var below = new StateHead(this, Slots with { Last = SplitAt - 1 });
-        var above = new StateHead(this, Slots with { First = SplitAt }) { UsersVersion = 0 }; // Only the first group knows them.
+
+        // Only the first shard knows the users.
+        var above = new StateHead(this, StoredSlots with { First = SplitAt }) { UsersVersion = 0 };
         for (int i = 0; i < Databases; i++)
         {
             ref Database whole = ref _databases[i];
@@ -216,13 +234,17 @@ internal sealed class StateHead
     {
         copy._databases.CopyTo(_databases, 0);
         (NextRows, NextDatabase, UsersVersion) = (copy.NextRows, copy.NextDatabase, copy.UsersVersion);
-        (HasLocks, HasOutcomes, Origin) = (copy.HasLocks, copy.HasOutcomes, copy.Origin);
+        (HasLocks, HasOutcomes, Origin, Conversion) = (copy.HasLocks, copy.HasOutcomes, copy.Origin, copy.Conversion);
         Emptied.Clear();
         Emptied.AddRange(copy.Emptied);
     }
 
     /// <summary>The slot of a key.</summary>
     public int SlotOf(ReadOnlySpan<byte> key) => IsSpread ? KeySlot.Of(key) : 0;
+
+    /// <summary>The slot in which a key's record lies.</summary>
+    public int StoredSlotOf(ReadOnlySpan<byte> key, int database, ulong hash) =>
+        IsSpread || Conversion?.HasMoved(this[database].Number, hash) == true ? KeySlot.Of(key) : 0;
 
     /// <summary>A number for the rows of a collection, never given again. It tells the slot of its key, among whose rows they lie.</summary>
     public ulong TakeRows(int slot) => RowsOf(slot, NextRows++);

@@ -6,7 +6,7 @@ namespace Quorate.Redis.Machine;
 
 /// <summary>
 /// Keys of the store's rows. All that belongs to clients' keys begins with <c>02 | slot u16, big-endian</c>, so that a spread keyspace can be split between slots;
-/// in one of a single group the slot is 0.
+/// in one of a single group the slot is 0, until <see cref="SlotMover"/> moves the rows.
 /// </summary>
 /// <remarks>
 /// <code>
@@ -113,6 +113,15 @@ internal static class StoreRows
         to.Clear();
         to.Raw(row);
         BinaryPrimitives.WriteUInt64BigEndian(to.Patch(PrefixBytes, 8), rows);
+    }
+
+    /// <summary>An element's row in a collection of any slot.</summary>
+    public static byte[] InCollection(ReadOnlySpan<byte> row, ulong rows)
+    {
+        byte[] moved = row.ToArray();
+        BinaryPrimitives.WriteUInt16BigEndian(moved.AsSpan(1), (ushort)StateHead.SlotOfRows(rows));
+        BinaryPrimitives.WriteUInt64BigEndian(moved.AsSpan(PrefixBytes), rows);
+        return moved;
     }
 
     /// <summary>The kind in an element's row.</summary>

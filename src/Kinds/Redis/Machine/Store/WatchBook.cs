@@ -15,6 +15,7 @@ namespace Quorate.Redis.Machine;
 /// </code>
 /// Markers are kept in two generations. When one is full, the other one is dropped, and EXEC aborts for the keys whose
 /// markers it held. Keys with the same hash share a marker, which can abort a transaction but never hide a change.
+/// The markers of an unsharded keyspace have the slot 0. They keep it after a conversion, so every shard gets them.
 /// </remarks>
 internal sealed class WatchBook
 {
@@ -45,7 +46,7 @@ internal sealed class WatchBook
     /// <summary>Returns true if a key is absent and has no marker in the current generation.</summary>
     public static bool NeedsMarker(IStoreReader store, Entry entry) =>
         !entry.IsThere &&
-        (Find(store, entry, out int generation) == 0 || generation != Counters.Read(store).Generation);
+        (Find(store, entry, out byte[] row) == 0 || row[2] != Counters.Read(store).Generation);
 
     /// <summary>Counts a swap of two databases, and deletes the markers of the keys that the swap brought in.</summary>
     public static void NoteSwap(Dataset data, int first, int second)
@@ -64,24 +65,27 @@ internal sealed class WatchBook
             StoreRows.Key(upper, SlotIn(row), data.Head[database].Number, HashIn(row) + 1, default);
             bool exists;
             using (ICursor keys = data.Store.OpenCursor(lower.Written, upper.Written)) { exists = keys.SeekFirst(); }
-            if (exists) { data.Writer.Delete(row); }
+            if (exists || HasUnknownSlot(row, data.Head)) { data.Writer.Delete(row); }
         }
     }
 
     /// <summary>Returns the rows for the group that takes over the slots from <paramref name="slot"/> on.</summary>
-    public static List<(byte[] Key, byte[] Value)> RowsFrom(IStoreReader store, int slot)
+    public static List<(byte[] Key, byte[] Value)> RowsFrom(IStoreReader store, StateHead shard, int slot)
     {
         if (!store.TryGet(HeadRow, out ReadOnlySpan<byte> head)) { return []; }
-        return [(HeadRow.ToArray(), head.ToArray()), .. Markers(store).Where(marker => SlotIn(marker.Key) >= slot)];
+        return
+        [
+            (HeadRow.ToArray(), head.ToArray()),
+            .. Markers(store).Where(marker => SlotIn(marker.Key) >= slot || HasUnknownSlot(marker.Key, shard)),
+        ];
     }
 
     /// <summary>Gives an absent key a marker in the current generation. An older marker keeps its number.</summary>
     public void Mark(IStoreWriter store, Entry entry)
     {
         if (!NeedsMarker(store, entry)) { return; }
-        ulong number = Find(store, entry, out int old);
-        Span<byte> row = stackalloc byte[RowBytes];
-        if (number != 0) { store.Delete(Row(row, old, entry)); }
+        ulong number = Find(store, entry, out byte[] row);
+        if (number != 0) { store.Delete(row); }
 
         Counters counters = Counters.Read(store);
         counters.Markers++;
@@ -95,24 +99,25 @@ internal sealed class WatchBook
 
         var value = new ByteWriter(16);
         value.VarUInt(number != 0 ? number : counters.Markers);
-        store.Put(Row(row, counters.Generation, entry), value.Written);
+        store.Put(Row(row, counters.Generation, entry, entry.Shard.IsSpread), value.Written);
         _hashes.Add(entry.Hash);
     }
 
     /// <summary>Deletes the marker of a key that was just created.</summary>
     public void NoteCreated(Dataset data, Entry entry)
     {
-        if (!_hashes.Contains(entry.Hash) || Find(data.Store, entry, out int generation) == 0) { return; }
-        data.Writer.Delete(Row(stackalloc byte[RowBytes], generation, entry));
+        if (!_hashes.Contains(entry.Hash) || Find(data.Store, entry, out byte[] row) == 0) { return; }
+        data.Writer.Delete(row);
     }
 
     // Returns the number of the key's marker, or 0 if it has none.
-    private static ulong Find(IStoreReader store, Entry entry, out int generation)
+    private static ulong Find(IStoreReader store, Entry entry, out byte[] row)
     {
-        byte[] row = new byte[RowBytes];
-        for (generation = 0; generation < 2; generation++)
+        row = new byte[RowBytes];
+        for (int generation = 0; generation < 2; generation++)
         {
-            if (store.TryGet(Row(row, generation, entry), out ReadOnlySpan<byte> value))
+            if (store.TryGet(Row(row, generation, entry, entry.Shard.IsSpread), out ReadOnlySpan<byte> value)
+                || (entry.Shard.WasConverted && store.TryGet(Row(row, generation, entry, hasSlot: false), out value)))
             {
                 return new ByteReader(value).VarUInt();
             }
@@ -133,13 +138,15 @@ internal sealed class WatchBook
         return markers;
     }
 
-    private static Span<byte> Row(Span<byte> row, int generation, Entry entry)
+    private static Span<byte> Row(Span<byte> row, int generation, Entry entry, bool hasSlot)
     {
         (row[0], row[1], row[2], row[3]) = (0x03, MarkerKind, (byte)generation, (byte)entry.Database);
-        BinaryPrimitives.WriteUInt16BigEndian(row[4..], (ushort)entry.Slot);
+        BinaryPrimitives.WriteUInt16BigEndian(row[4..], (ushort)(hasSlot ? entry.Slot : 0));
         BinaryPrimitives.WriteUInt64BigEndian(row[6..], entry.Hash);
         return row;
     }
+
+    private static bool HasUnknownSlot(byte[] row, StateHead shard) => shard.Conversion is not null && SlotIn(row) == 0;
 
     private static int SlotIn(ReadOnlySpan<byte> row) => BinaryPrimitives.ReadUInt16BigEndian(row[4..]);
 

@@ -25,6 +25,9 @@ public sealed record RedisOrderWorkload() : RedisWorkload("set")
     /// <inheritdoc/>
     public override string Name => "redis-order";
 
+    /// <summary>True if the keyspace begins with one shard, where a cursor stands for no slot.</summary>
+    public bool ScansFromStart { get; init; }
+
     private protected override bool CrossesSlots => true;
 
     /// <inheritdoc/>
@@ -126,15 +129,17 @@ public sealed record RedisOrderWorkload() : RedisWorkload("set")
         .Range(key - (key % FamilySize), FamilySize).Select(one => (one, ((object?[])names!).Contains(NameOf(one))));
 
     // A page may have keys that were created while it was read, so only those that it lacks count.
-    private static OrderedCall Scan(int key) =>
-        new(["SCAN", Text(CommandSlot.CursorAt(SlotOf(key))), "MATCH", PatternOf(key), "COUNT", "1000"])
+    private OrderedCall Scan(int key) => Scan(key, ScansFromStart ? 0 : SlotOf(key));
+
+    private static OrderedCall Scan(int key, int slot) =>
+        new(["SCAN", Text(CommandSlot.CursorAt(slot)), "MATCH", PatternOf(key), "COUNT", "1000"])
         {
             Parse = (call, reply) =>
             {
                 object?[] page = (object?[])reply!;
                 int end = page[0] is "0" ? KeySlot.Count : CommandSlot.OfCursor(Encoding.ASCII.GetBytes($"{page[0]}"));
                 call.Reads.AddRange(FamilyIn(key, page[1])
-                    .Where(one => !one.Exists && SlotOf(one.Key) >= SlotOf(key) && SlotOf(one.Key) < end));
+                    .Where(one => !one.Exists && SlotOf(one.Key) >= slot && SlotOf(one.Key) < end));
             },
         };
 
