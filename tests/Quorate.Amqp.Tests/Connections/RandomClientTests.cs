@@ -14,7 +14,8 @@ public sealed class RandomClientTests
 {
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 12)];
 
-    // Bytes arrive in random pieces, while commands are refused, lost or applied without a reply.
+    // Bytes arrive in random pieces, while commands are refused, lost or applied without a reply. With every
+    // third seed, the keyspace also moves between members.
     [Theory]
     [MemberData(nameof(Seeds))]
     public void Each_publish_is_confirmed_and_delivered_once_and_in_order(int seed)
@@ -22,6 +23,8 @@ public sealed class RandomClientTests
         var random = new Prng((ulong)seed);
         using var door = new TestDoor(budget: 4 * 1024 * 1024);
         door.Change(static queues => queues.Declare("q"));
+        bool moves = seed % 3 == 0;
+        if (moves) { door.MoveKeyspace(); }
         (var publisher, var consumer) = (WireClient.Open(door).Confirm(), WireClient.Open(door));
         bool isAutoAck = seed % 2 == 0;
         consumer.Send(Method.BasicQos, to => to.U32(0).U16((ushort)random.Below(9)).U8(0)).Consume("q", isAutoAck);
@@ -34,6 +37,7 @@ public sealed class RandomClientTests
         (List<string> sent, List<string> received, ulong confirmed) = ([], [], 0);
         for (int round = 0; round < 300; round++)
         {
+            if (moves && round % 30 == 10) { door.MoveKeyspace(); }
             if (round < 200 && random.Chance(1, 2))
             {
                 int size = random.Chance(1, 10) ? random.Below(200_000) : random.Below(100);
@@ -68,6 +72,7 @@ public sealed class RandomClientTests
             }
         }
 
+        Assert.Equal(moves, publisher.Members > 5 && consumer.Members > 5);
         Assert.Equal(sent, received);
         Assert.Equal((sent.Count, sent.Count), ((int)confirmed, door.Queues.Counts("q").Acknowledged));
         Assert.Equal(0, door.MemoryInUse);

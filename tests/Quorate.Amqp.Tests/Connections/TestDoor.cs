@@ -14,6 +14,7 @@ internal sealed class TestDoor : DoorScheduler, INodeClient, IDisposable
 {
     private readonly PriorityQueue<Action, (long Time, long Order)> _work = new();
     private readonly List<Action> _subscribers = [];
+    private readonly List<QueueKeyspace> _members = [];
     private readonly Prng _random = new(1);
     private CheckedStore? _published;
     private ulong _applied;
@@ -26,6 +27,9 @@ internal sealed class TestDoor : DoorScheduler, INodeClient, IDisposable
     public TestQueues Queues { get; } = new() { RenewsLeases = false };
 
     public QueueKeyspace Keyspace { get; }
+
+    /// <summary>The keyspace on the member that serves it now.</summary>
+    public QueueKeyspace Holder => _members is [.., var last] ? last : Keyspace;
 
     /// <summary>Decides the outcome of a command, and whether it is applied.</summary>
     public Func<ReadOnlyMemory<byte>, (RequestOutcome Outcome, bool IsApplied)>? Fate { get; set; }
@@ -102,6 +106,14 @@ internal sealed class TestDoor : DoorScheduler, INodeClient, IDisposable
         if (_work.TryPeek(out _, out (long Time, long) late) && late.Time <= Queues.Clock) { Run(); }
     }
 
+    /// <summary>Moves the keyspace to a new member. Only connections that follow the first call can move.</summary>
+    public void MoveKeyspace() => _members.Add(
+        new(new TestMember(this, (ulong)_members.Count + 2), "amqp", this)
+        {
+            Memory = Keyspace.Memory,
+            IsRouted = true,
+        });
+
     /// <summary>Changes the machine as a snapshot does: the door sees none of its entries.</summary>
     public void InstallSnapshot(Action<TestQueues> change)
     {
@@ -161,7 +173,11 @@ internal sealed class TestDoor : DoorScheduler, INodeClient, IDisposable
 
     public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => throw new NotSupportedException();
 
-    public void Dispose() => Keyspace.Dispose();
+    public void Dispose()
+    {
+        Keyspace.Dispose();
+        _members.ForEach(static member => member.Dispose());
+    }
 
     private void After(long milliseconds, Action work) => _work.Enqueue(work, (Queues.Clock + milliseconds, ++_order));
 

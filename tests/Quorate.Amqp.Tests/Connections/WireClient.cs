@@ -56,11 +56,14 @@ internal sealed class WireClient : IDuplexPipe
         _door = door;
         var connection = new DefaultConnectionContext("test") { Transport = this };
         if (closed is { } token) { connection.ConnectionClosed = token; }
-        door.Begin(() => _served = AmqpConnection.ServeAsync(connection, door.Keyspace, stops ?? default));
+        door.Begin(() => _served = RouteAsync(connection, stops ?? default));
         door.Run();
     }
 
     public FrameWriter Frames { get; } = new();
+
+    /// <summary>How many members have finished serving it.</summary>
+    public int Members { get; private set; }
 
     PipeReader IDuplexPipe.Input => _requests.Reader;
 
@@ -205,6 +208,14 @@ internal sealed class WireClient : IDuplexPipe
         List<Received> all = Read();
         Assert.Equal(methods, all.Select(static one => one.Method));
         return all;
+    }
+
+    private async Task RouteAsync(ConnectionContext connection, CancellationToken stops)
+    {
+        for (ReadOnlyMemory<byte>? known = ReadOnlyMemory<byte>.Empty; known is not null; Members++)
+        {
+            known = await AmqpConnection.ServeAsync(connection, _door.Holder, known.Value, stops);
+        }
     }
 
     private static PipeOptions Options(int pause) => new(

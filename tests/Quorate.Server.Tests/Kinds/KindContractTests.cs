@@ -253,7 +253,7 @@ public sealed partial class KindContractTests
             await ledger.WriteAsync(busy);
             await ledger.WriteAsync(forwarded);
             await ledger.CheckAsync(idle);
-            Assert.Equal((kind.Name, kind.MovesConnections), (kind.Name, idle.Connects == connects));
+            Assert.Equal((kind.Name, connects), (kind.Name, idle.Connects));
         }));
     }
 

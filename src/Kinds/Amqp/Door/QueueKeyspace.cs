@@ -43,6 +43,13 @@ internal sealed class QueueKeyspace : KeyspaceHandle, IDisposable
     /// <summary>Its ports on this member.</summary>
     public ImmutableArray<DoorPort> Ports { get; init; } = [];
 
+    /// <summary>True if a router takes the connections that the door hands over. The simulator has none.</summary>
+    public bool IsRouted { get; init; }
+
+    /// <summary>True if the keyspace has left this member, and its AMQP connections can follow it.</summary>
+    public bool MovesConnections =>
+        IsRouted && Node.Level >= FeatureLevel.FifthRelease && Find() is not null && IsElsewhere;
+
     /// <summary>Authenticates clients, and finds their rights.</summary>
     public QueueLogins Logins { get; }
 

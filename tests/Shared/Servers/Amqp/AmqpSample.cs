@@ -40,8 +40,6 @@ internal sealed class AmqpSample : KindSample
 
     public override string ListPrefix => "//" + List;
 
-    public override bool MovesConnections => false;
-
     public override bool RetriesUnknownOutcomes => true;
 
     public override IEnumerable<KindVerb> Verbs =>

@@ -59,9 +59,6 @@ internal abstract class KindSample
     /// <summary>An operation of a transaction that writes to the list; null if the kind takes no part in one.</summary>
     public virtual string? TransactionWrite => null;
 
-    /// <summary>False if a member closes its connections when the keyspace leaves it.</summary>
-    public virtual bool MovesConnections => true;
-
     /// <summary>True if its door repeats a command of unknown outcome, which the machine then recognizes.</summary>
     public virtual bool RetriesUnknownOutcomes => false;
 

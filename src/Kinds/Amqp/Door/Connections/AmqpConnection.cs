@@ -32,6 +32,10 @@ internal sealed class AmqpConnection
     private long _closeBegun;
     private bool _isStalled; // A whole frame waits until the connection can serve it.
     private Exception? _defect;
+    private ReadOnlyMemory<byte> _arrived; // What another member has handed over, until the first turn.
+    private long? _moveDeadline;
+    private Handover? _leaving;
+    private ReadOnlyMemory<byte>? _handedOver;
 
     private AmqpConnection(ConnectionContext connection, QueueKeyspace keyspace, CancellationToken stops)
     {
@@ -55,23 +59,27 @@ internal sealed class AmqpConnection
 
     private Output Output => _client.Output;
 
-    /// <summary>Serves a connection, whose first bytes are still unread, until it ends.</summary>
+    /// <summary>Serves a connection, whose first bytes are still unread, until it ends or moves.</summary>
     /// <param name="connection">The connection, decrypted if it was TLS.</param>
     /// <param name="keyspace">Its port's keyspace.</param>
+    /// <param name="known">What another member has handed over. It is empty for a new client.</param>
     /// <param name="stops">Cancelled when the server stops.</param>
-    public static async Task ServeAsync(ConnectionContext connection, QueueKeyspace keyspace, CancellationToken stops)
+    /// <returns>What the next door must know, or null if the connection has ended.</returns>
+    public static async Task<ReadOnlyMemory<byte>?> ServeAsync(
+        ConnectionContext connection, QueueKeyspace keyspace, ReadOnlyMemory<byte> known, CancellationToken stops)
     {
         if (connection.Features.Get<IInlineSocket>() is { } socket)
         {
             (socket.ReadsInline, socket.SendsInline) = (true, true);
         }
 
-        var served = new AmqpConnection(connection, keyspace, stops);
+        var served = new AmqpConnection(connection, keyspace, stops) { _arrived = known };
         using CancellationTokenRegistration stopping = stops.Register(served._turns.WakeLater);
         using CancellationTokenRegistration closing = served._hungUp.Register(served._turns.WakeLater);
         served._turns.Wake();
         await served._released.Task.ConfigureAwait(false);
         if (served._defect is { } defect) { ExceptionDispatchInfo.Throw(defect); }
+        return served._handedOver;
     }
 
     private void Turn()
@@ -108,11 +116,23 @@ internal sealed class AmqpConnection
 
     private void Work()
     {
+        if (!_arrived.IsEmpty) { Arrive(); }
+        if (_leaving is not null && _phase <= Phase.Draining)
+        {
+            Leave(_leaving);
+            return;
+        }
+
         Output.Resume();
         Output.Send();
         _handshake.Resume(answers: _phase == Phase.Serving);
         if (_phase > Phase.Serving) { Session?.End(answers: _phase == Phase.Draining); }
         Session?.Resume();
+        if (_phase <= Phase.Draining && _handshake.MustMove)
+        {
+            PrepareMove();
+            return;
+        }
 
         // A thread of the node may write the answers to a batch, but must neither parse much nor read the disk.
         if (!_client.Keyspace.Scheduler.HasThreads || DoorThread.IsLent || Thread.CurrentThread.IsThreadPoolThread)
@@ -128,6 +148,51 @@ internal sealed class AmqpConnection
         if (Session?.Continue(_isStalled && !_client.RequestPacer.IsWaiting) == true && _isStalled) { _turns.Wake(); }
         if (_phase < Phase.Released) { Trim(); }
         if (_phase > Phase.Serving) { Finish(); }
+    }
+
+    // The state must be at rest: the socket has taken all frames, and the node has answered all proposals.
+    private void PrepareMove()
+    {
+        Session?.Deliveries.RestoreBody();
+        Output.Send();
+        _moveDeadline ??= _turns.Now + (Session?.Lease.Milliseconds ?? HandshakeMilliseconds);
+        if (Output.IsIdle && !_handshake.IsBusy && Session?.Batches.IsProposing != true)
+        {
+            Carry(_leaving = new());
+            _client.StopWaiting();
+            Leave(_leaving);
+        }
+        else if (Output.IsBroken || _turns.IsDue(_moveDeadline.Value))
+        {
+            throw new ProtocolException(
+                ErrorCode.ConnectionForced,
+                "the keyspace has left this member, and the connection could not follow in time; connect again");
+        }
+    }
+
+    private void Leave(Handover state)
+    {
+        if (!_client.Input.TryHandOver(out ReadOnlySpan<byte> unserved)) { return; }
+        _handedOver = (byte[])[Handover.Format, .. state.Bytes.Span, .. unserved];
+        _client.Memory.Input?.SetInFlight(0);
+        Release(aborts: false);
+        _turns.Dispose();
+    }
+
+    private void Arrive()
+    {
+        var state = new Handover(_arrived[1..]);
+        (_arrived, _lastHeard, _closeBegun) = (default, _turns.Now, CallMeter.Begin());
+        Carry(state);
+        _client.Input.TakeOver(state.Bytes);
+        _nextHeartbeat = _turns.Now;
+    }
+
+    private void Carry(Handover state)
+    {
+        _phase = (Phase)state.Carry((int)_phase);
+        _client.Carry(state);
+        _handshake.Carry(state);
     }
 
     private void Read()
@@ -330,11 +395,16 @@ internal sealed class AmqpConnection
         else if (_phase is Phase.Closing or Phase.Closed && (_turns.IsDue(_deadline)
             || (_phase == Phase.Closed && (hasEnded || Session is null) && (Output.IsIdle || Output.IsBroken))))
         {
-            _phase = Phase.Released;
-            try { _client.Release(aborts: !Output.IsIdle && !Output.IsBroken); }
-            finally { _released.Tell(); }
+            Release(aborts: !Output.IsIdle && !Output.IsBroken);
         }
 
         if (_phase == Phase.Released && hasEnded) { _turns.Dispose(); }
+    }
+
+    private void Release(bool aborts)
+    {
+        _phase = Phase.Released;
+        try { _client.Release(aborts); }
+        finally { _released.Tell(); }
     }
 }

@@ -91,6 +91,19 @@ internal sealed class Answers(Session session)
         return true;
     }
 
+    /// <summary>Writes its state for another member, or reads it.</summary>
+    public void Carry(Handover state, Batch flying)
+    {
+        if (!state.Carry(IsActive)) { return; }
+        (_batch, _next) = (flying, state.Carry(_next));
+        state.Carry(_results, result => state.Carry(result));
+        state.Carry(_stopped, channel => state.Carry(channel, session)!);
+        state.Carry(Held, channel => state.Carry(channel, session)!);
+        state.Carry(Deferred, step => state.Carry(step, session));
+        (LacksSpace, MustPause) = (state.Carry(LacksSpace), state.Carry(MustPause));
+        (WasCutShort, HasFailure) = (state.Carry(WasCutShort), state.Carry(HasFailure));
+    }
+
     private bool TryAnswer(Batch batch, in Step step)
     {
         if (step.Channel is not { } channel || step.IsDropped) { return true; }

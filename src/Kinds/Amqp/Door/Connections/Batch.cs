@@ -98,6 +98,19 @@ internal sealed class Batch
         Weight = 0;
     }
 
+    /// <summary>Writes its state for another member, or reads it.</summary>
+    public void Carry(Handover state, Session session)
+    {
+        Seal();
+        (Weight, Begun) = (state.Carry(Weight), CallMeter.Begin());
+        state.Carry(_steps, step => state.Carry(step, session));
+        for (int i = 0, count = state.Carry(Writer.Count); i < count; i++)
+        {
+            if (state.IsArriving) { Writer.Copy(state.Carry(ReadOnlySpan<byte>.Empty)); }
+            else { state.Carry(Writer.OperationAt(i)); }
+        }
+    }
+
     private void Weigh(int requests)
     {
         if (IsEmpty) { Begun = CallMeter.Begin(); }

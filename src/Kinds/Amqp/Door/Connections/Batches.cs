@@ -50,6 +50,9 @@ internal sealed class Batches(Session session)
     /// <summary>True if a batch is in flight, or is being answered.</summary>
     public bool IsFlying => !_flying.IsEmpty;
 
+    /// <summary>True while the node has the batch in flight.</summary>
+    public bool IsProposing => _proposal.IsActive;
+
     /// <summary>True if requests wait for the next batch.</summary>
     public bool HasNext => !_next.IsEmpty;
 
@@ -165,6 +168,19 @@ internal sealed class Batches(Session session)
         return Kept(ref _flying) + Kept(ref _next) + Kept(ref _held) + OverheadBytes;
     }
 
+    /// <summary>Writes its state, or reads it. A batch without a reply is then sent again under its number.</summary>
+    public void Carry(Handover state)
+    {
+        _flying.Carry(state, session);
+        _next.Carry(state, session);
+        _held.Carry(state, session);
+        _answers.Carry(state, _flying);
+        state.Carry(_heldChannels, channel => state.Carry(channel, session)!);
+        (_number, _mayBeApplied) = (state.Carry(_number), state.Carry(_mayBeApplied));
+        (_shortage, IsBlocked) = (state.CarryOptional(_shortage), state.Carry(IsBlocked));
+        if (IsFlying && !_answers.IsActive) { _retryAt = _firstTry = _client.Turns.Now; }
+    }
+
     private static bool HasOperations(Batch batch) => !batch.Steps.IsEmpty && batch.Writer.Count > 0;
 
     private void Send(bool hasMore)
@@ -212,7 +228,7 @@ internal sealed class Batches(Session session)
     private void Refuse(RequestOutcome outcome)
     {
         if (outcome == RequestOutcome.Stopping) { session.Lose(Leases.Shutdown); }
-        if (outcome == RequestOutcome.NoShard && session.Lease.Absence is { } absence)
+        if (outcome == RequestOutcome.NoShard && session.Lease.Absence is { } absence && !session.Lease.TryMove())
         {
             // The machine keeps the connection. If the replica returns, no new connection may renew its lease.
             session.Lease.GiveUp(absence);

@@ -47,6 +47,13 @@ internal sealed class ChannelTransaction(long connection)
     /// <summary>Makes its settled messages unacknowledged again.</summary>
     public void RollBack(Unacknowledged unacknowledged) => unacknowledged.Restore(_settled);
 
+    /// <summary>Writes its state for another member, or reads it.</summary>
+    public void Carry(Handover state, Session session)
+    {
+        _requests.Carry(state, session);
+        state.Carry(_settled, item => (state.Carry(item.Tag), state.Carry(item.Delivery)));
+    }
+
     private void CheckRoom(int bytes)
     {
         if (Bytes + bytes <= MaxBytes) { return; }

@@ -20,6 +20,9 @@ internal sealed class Channels(Session session)
     /// <summary>The size of the messages that are still arriving, and of the open transactions.</summary>
     public int UnfinishedBytes { get; private set; }
 
+    /// <summary>The channels that are not closing, and for which the machine may have a row.</summary>
+    public IEnumerable<Channel> InMachine => _byId.Values.Where(static one => one.IsInMachine);
+
     /// <summary>Returns a channel that is not closing by the door's number, or null.</summary>
     public Channel? Find(long id) => _byId.GetValueOrDefault(id);
 
@@ -93,7 +96,7 @@ internal sealed class Channels(Session session)
     /// <summary>Adds the operations that return the messages of all channels, before the connection ends.</summary>
     public void CloseAll()
     {
-        foreach (Channel channel in _byId.Values.Where(static one => one.IsInMachine))
+        foreach (Channel channel in InMachine)
         {
             // A message that may be partly sent must not be acknowledged, and must return as redelivered.
             BatchWriter batch = session.Batches.Add(new(Method.ChannelClose, channel, StepTraits.Internal));
@@ -106,6 +109,14 @@ internal sealed class Channels(Session session)
     public void ReturnMemory()
     {
         foreach (Channel channel in _byId.Values) { channel.Unacknowledged.Dispose(); }
+    }
+
+    /// <summary>Writes its state for another member, or reads it.</summary>
+    public void Carry(Handover state)
+    {
+        (_lastId, UnfinishedBytes) = (state.Carry(_lastId), state.Carry(UnfinishedBytes));
+        state.Carry(_byNumber, one => new((ushort)state.Carry(one.Key), state.Carry(one.Value, session)!));
+        state.Carry(_byId, one => new(state.Carry(one.Key), state.Carry(one.Value, session)!));
     }
 
     // The rest of a message never waits, nor does a request that frees something.

@@ -103,6 +103,20 @@ internal sealed class Client : IInlineCaller
         Keyspace.Meter(name, isLocal ? CallType.Reads : CallType.Writes).Record(outcome, begun, details, count);
     }
 
+    /// <summary>Writes its state for another member, or reads it.</summary>
+    public void Carry(Handover state)
+    {
+        (User, VirtualHost) = (state.Carry(User), state.Carry(VirtualHost));
+        Caller = new(
+            (KvCredential)state.Carry((int)Caller.Credential), state.Carry(Caller.User), state.Carry(Caller.Revision));
+        (MaxChannel, Heartbeat) = (state.Carry(MaxChannel), state.Carry(Heartbeat));
+        (WantsCancels, WantsBlocks) = (state.Carry(WantsCancels), state.Carry(WantsBlocks));
+        Output.Frames.FrameBytes = state.Carry(Output.Frames.FrameBytes);
+    }
+
+    /// <summary>Ends all waits for the socket and for memory.</summary>
+    public void StopWaiting() => _gone.Cancel();
+
     /// <summary>Stops using the socket, and returns all memory.</summary>
     /// <param name="aborts">True to reset the connection, because an orderly close would wait for the client.</param>
     public void Release(bool aborts)

@@ -41,6 +41,21 @@ internal sealed class Deliveries(Session session)
         (channel.IsDue, channel.LacksMemory) = (true, false);
     }
 
+    /// <summary>Continues a channel that has come from another member.</summary>
+    public void TakeOver(Channel channel)
+    {
+        session.Lease.Watch();
+        MarkDue(channel);
+        if (channel.Sent > 0 && _unreported.Add(channel)) { _reportAt = _client.Turns.Now; }
+
+        // The lease may have passed the channel's news before it knew the connection.
+        using IReadView? view = session.Lease.Read();
+        if (view is not null && QueueQueries.Channel(view, session.Id, channel.Id) is { } row)
+        {
+            _client.Mailbox.Post(row.LastNews);
+        }
+    }
+
     /// <summary>Notes that the machine has applied a consume or a cancel, which the channel has waited for.</summary>
     public void NoteApplied(in Step step)
     {
@@ -96,8 +111,12 @@ internal sealed class Deliveries(Session session)
     public bool TryAnswerGet(in Step step, in OpResult result)
     {
         (Channel channel, FrameWriter frames) = (step.Channel!, _client.Output.Frames);
-        using IReadView? view = result.Outcome != Outcome.Done ? null : session.Lease.Read()
-            ?? throw new ProtocolException(ErrorCode.ConnectionForced, "this member cannot read the keyspace now");
+        using IReadView? view = result.Outcome != Outcome.Done ? null : session.Lease.Read();
+        if (view is null && result.Outcome == Outcome.Done)
+        {
+            if (session.Lease.TryMove()) { return false; }
+            throw new ProtocolException(ErrorCode.ConnectionForced, "this member cannot read the keyspace now");
+        }
 
         // The message has returned to its queue if a close of the channel was in the same batch.
         Entry? taken =

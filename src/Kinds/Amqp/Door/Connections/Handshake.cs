@@ -30,13 +30,19 @@ internal sealed class Handshake(Client client)
         ("product", FieldValue.Of("RabbitMQ")), ("version", FieldValue.Of(QueueKeyspace.RabbitMqVersion)));
 
     private readonly Pending<Login> _login = new(client.Turns.Wake);
-    private readonly Pending<Session> _opening = new(client.Turns.Wake);
+    private readonly Pending<Session?> _opening = new(client.Turns.Wake);
     private Method _expected = Method.ConnectionStartOk;
     private string _mechanism = "";
     private string _description = "";
+    private string? _password; // Of a login that has no result yet.
+    private bool _isOpening;
+    private MovingSession? _moving;
 
     /// <summary>True while a login or the opening is under way. The client's next frames wait for it.</summary>
     public bool IsBusy => _login.IsActive || _opening.IsActive;
+
+    /// <summary>True if the connection is to follow its keyspace to another member.</summary>
+    public bool MustMove => Session?.MustMove ?? (!IsBusy && (_isOpening || _password is not null));
 
     /// <summary>The open connection, or null.</summary>
     public Session? Session { get; private set; }
@@ -64,11 +70,12 @@ internal sealed class Handshake(Client client)
                 Tune(fields.U16(), fields.U32(), fields.U16());
                 break;
             case Method.ConnectionOpen:
-                client.VirtualHost = fields.Text();
-                _opening.Start(OpenAsync());
+                (client.VirtualHost, _isOpening) = (fields.Text(), true);
+                Continue();
                 break;
             default:
-                _login.Start(LoginAsync(client.User, Encoding.UTF8.GetString(fields.Long())));
+                _password = Encoding.UTF8.GetString(fields.Long());
+                Continue();
                 break;
         }
     }
@@ -77,10 +84,31 @@ internal sealed class Handshake(Client client)
     /// <param name="answers">False if the connection is closing.</param>
     public void Resume(bool answers)
     {
-        if (_login.TryTake(out Login login) && answers) { Admit(login); }
-        if (!_opening.TryTake(out Session session)) { return; }
-        (Session, _expected) = (session, Method.ConnectionUpdateSecret);
-        if (answers) { Frames.Begin(0, Method.ConnectionOpenOk).Short(""u8).End(); }
+        if (_login.TryTake(out Login login) && login.Outcome == RequestOutcome.Done)
+        {
+            _password = null;
+            if (answers) { Admit(login); }
+        }
+
+        if (!_opening.TryTake(out Session? session) || session is null) { return; }
+        (Session, _expected, _isOpening) = (session, Method.ConnectionUpdateSecret, false);
+        if (_moving is { } moved)
+        {
+            _moving = null;
+            session.TakeOver(moved);
+            Continue();
+        }
+        else if (answers) { Frames.Begin(0, Method.ConnectionOpenOk).Short(""u8).End(); }
+    }
+
+    /// <summary>Writes its state and that of the session, which ends here. Or reads both, and continues.</summary>
+    public void Carry(Handover state)
+    {
+        (_expected, _password) = ((Method)state.Carry((int)_expected), state.CarryOptional(_password));
+        (_mechanism, _description) = (state.Carry(_mechanism), state.Carry(_description));
+        _moving = state.Carry(Session?.HandOver() ?? _moving);
+        _isOpening = state.Carry(_isOpening || _moving is not null);
+        if (state.IsArriving) { Continue(); }
     }
 
     private static (string, string)? CredentialsOf(string mechanism, ReadOnlySpan<byte> response)
@@ -106,8 +134,14 @@ internal sealed class Handshake(Client client)
         _description = $"{client.Address} {(properties["connection_name"] ?? properties["product"])?.Text}".Trim();
         _description = _description[..Math.Min(_description.Length, MaxDescription)];
         _mechanism = fields.Text();
-        (client.User, string password) = CredentialsOf(_mechanism, fields.Long()) ?? throw Refused();
-        _login.Start(LoginAsync(client.User, password));
+        (client.User, _password) = CredentialsOf(_mechanism, fields.Long()) ?? throw Refused();
+        Continue();
+    }
+
+    private void Continue()
+    {
+        if (_isOpening) { _opening.Start(OpenAsync()); }
+        else if (_password is not null) { _login.Start(LoginAsync(client.User, _password)); }
     }
 
     private void Admit(Login login)
@@ -154,12 +188,11 @@ internal sealed class Handshake(Client client)
         {
             Login login =
                 await client.Keyspace.Logins.LoginAsync(name, password, host, client.Gone).ConfigureAwait(false);
-            if (login.Outcome == RequestOutcome.Done) { return login; }
-            await PauseAsync().ConfigureAwait(false);
+            if (login.Outcome == RequestOutcome.Done || !await TryPauseAsync().ConfigureAwait(false)) { return login; }
         }
     }
 
-    private async ValueTask<Session> OpenAsync()
+    private async ValueTask<Session?> OpenAsync()
     {
         long begun = CallMeter.Begin();
         Leases leases = client.Keyspace.Part(static keyspace => new Leases(keyspace));
@@ -167,13 +200,13 @@ internal sealed class Handshake(Client client)
         {
             while (true)
             {
-                if (await leases.TryOpenAsync(client, _description).ConfigureAwait(false) is var (lease, id))
+                if (await leases.TryOpenAsync(client, _description, _moving).ConfigureAwait(false) is var (lease, id))
                 {
-                    client.Record(Method.ConnectionOpen, begun);
+                    if (_moving is null) { client.Record(Method.ConnectionOpen, begun); }
                     return new(client, leases, lease, id);
                 }
 
-                await PauseAsync().ConfigureAwait(false);
+                if (!await TryPauseAsync().ConfigureAwait(false)) { return null; }
             }
         }
         catch (ProtocolException error)
@@ -183,11 +216,12 @@ internal sealed class Handshake(Client client)
         }
     }
 
-    // The timeout of the handshake ends the attempts.
-    private async Task PauseAsync()
+    // The timeout of the handshake ends the attempts. Returns false if another member is to make the next one.
+    private async Task<bool> TryPauseAsync()
     {
         if (client.Keyspace.Find() is null || client.Keyspace.IsElsewhere)
         {
+            if (Session?.Lease.TryMove() ?? client.Keyspace.MovesConnections) { return false; }
             throw new ProtocolException(
                 ErrorCode.InternalError,
                 client.Keyspace.Find() is null ? client.Keyspace.WhyMissing : "the keyspace has left this member");
@@ -195,5 +229,6 @@ internal sealed class Handshake(Client client)
 
         await client.Keyspace.Scheduler.DelayAsync(RetryPause).ConfigureAwait(false);
         client.Gone.ThrowIfCancellationRequested();
+        return true;
     }
 }

@@ -43,6 +43,12 @@ internal sealed class Input(
             return false;
         }
 
+        if (_buffer.HasAdopted)
+        {
+            _buffer.TakeAdopted(isTrusted);
+            return true;
+        }
+
         if (!_read.IsActive) { _read.Start(pipe.ReadAsync(gone)); }
         if (!_read.TryTake(out ReadResult read)) { return false; }
         HasEnded = read.Buffer.IsEmpty && read.IsCompleted;
@@ -69,6 +75,28 @@ internal sealed class Input(
         if (_growth.IsActive) { return; }
         _buffer.KeepOnly(kept);
         if (isIdle && (WaitsForClient || isThrottled)) { _buffer.Trim(); }
+    }
+
+    /// <summary>Puts what another member has received in front of the pipe.</summary>
+    public void TakeOver(ReadOnlyMemory<byte> bytes) => _buffer.Adopt(bytes);
+
+    /// <summary>Leaves the pipe to its next reader, and returns the bytes that are not served yet.</summary>
+    /// <returns>False until the waits have ended, which the caller has cancelled.</returns>
+    public bool TryHandOver(out ReadOnlySpan<byte> unserved)
+    {
+        unserved = default;
+        try
+        {
+            if (_read.TryTake(out ReadResult read)) { pipe.AdvanceTo(read.Buffer.Start); }
+            if (!TryResume() || _read.IsActive) { return false; }
+        }
+        catch (OperationCanceledException)
+        {
+            return TryHandOver(out unserved);
+        }
+
+        unserved = _buffer.HandOver();
+        return true;
     }
 
     /// <inheritdoc/>

@@ -4,6 +4,7 @@ using Quorate.Core;
 using Quorate.Doors.Audit;
 using Quorate.Node;
 using Quorate.Replication;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Amqp.Door.Connections;
 
@@ -26,23 +27,32 @@ internal sealed class Leases(QueueKeyspace keyspace) : IDisposable
     /// <summary>True if all members know the operations of <see cref="FeatureLevel.FifthRelease"/>.</summary>
     public bool IsFifthRelease => keyspace.Node.Level >= FeatureLevel.FifthRelease;
 
-    /// <summary>Opens a connection. Returns null if that may succeed later.</summary>
+    /// <summary>Opens a connection, or takes over one that is moving. Returns null if that may succeed later.</summary>
     /// <exception cref="ProtocolException">The machine has refused the client.</exception>
-    public async ValueTask<(MemberLease Lease, long Id)?> TryOpenAsync(Client client, string description)
+    public async ValueTask<(MemberLease Lease, long Id)?> TryOpenAsync(
+        Client client, string description, MovingSession? moving)
     {
         if (keyspace.Find() is not { } shard) { return null; }
         (ulong token, long begun) = (Volatile.Read(ref _token), keyspace.Scheduler.ForConnections.CoarseMilliseconds);
-        var batch = new BatchWriter(client.VirtualHost, client.Caller);
+        BatchWriter batch =
+            moving is null ? new(client.VirtualHost, client.Caller) : new(QueueQueries.DefaultHost, KvCaller.Member);
 
         // A restored shard may have a lease of this run. Renewing it would keep its closed connections for ever.
-        batch.OpenConnection(
-            keyspace.Node.Node.Value, token ^ shard.Value, description, IsFifthRelease ? Milliseconds : null);
+        (ulong member, ulong run) = (keyspace.Node.Node.Value, token ^ shard.Value);
+        if (moving is null) { batch.OpenConnection(member, run, description, IsFifthRelease ? Milliseconds : null); }
+        else if (moving.Shard == shard) { batch.MoveConnection(member, run, moving.Id, moving.Lease, Milliseconds); }
+        else { throw EndedOnItsWay(); }
         ProposeResult result = await keyspace.ShardClient.ProposeHereAsync(shard, batch.Finish()).ConfigureAwait(false);
         if (result.Outcome != RequestOutcome.Done) { return null; }
         (long id, long leaseId) = IdsOf(result.Reply.Span, client);
         lock (_gate)
         {
-            if (token != _token) { return null; }
+            if (token != _token)
+            {
+                moving?.Lease = leaseId;
+                return null;
+            }
+
             if (_leases.Find(one => one.Shard == shard && one.Id == leaseId) is not { } lease)
             {
                 _leases.Add(lease = new(this, keyspace, shard, leaseId, begun));
@@ -83,6 +93,9 @@ internal sealed class Leases(QueueKeyspace keyspace) : IDisposable
         foreach (MemberLease lease in all) { GiveUp(lease, Shutdown); }
     }
 
+    private static ProtocolException EndedOnItsWay() => new(
+        ErrorCode.ConnectionForced, "the connection has ended while its keyspace moved between members; connect again");
+
     private static (long Connection, long Lease) IdsOf(ReadOnlySpan<byte> bytes, Client client)
     {
         var reply = new BatchReply(bytes);
@@ -94,6 +107,7 @@ internal sealed class Leases(QueueKeyspace keyspace) : IDisposable
         return reply.Status switch
         {
             BatchStatus.Done when reply.Next().Numbers is [long connection, long lease] => (connection, lease),
+            BatchStatus.Done => throw EndedOnItsWay(),
             BatchStatus.NoVirtualHost => throw new ProtocolException(
                 ErrorCode.NotAllowed, $"vhost {client.VirtualHost} not found"),
             BatchStatus.Denied or BatchStatus.Unauthenticated => throw new ProtocolException(

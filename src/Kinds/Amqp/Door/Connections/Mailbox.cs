@@ -26,7 +26,7 @@ internal sealed class Mailbox(Turns turns)
     {
         lock (_gate)
         {
-            _news[news.Channel] = news;
+            if (news.Number >= _news.GetValueOrDefault(news.Channel).Number) { _news[news.Channel] = news; }
             _hasNews = true;
             return _news.Count == 1;
         }

@@ -58,8 +58,13 @@ internal sealed class MemberLease : ShardObserver
     /// <summary>Why this member no longer serves the shard, or null if it does.</summary>
     public string? Absence =>
         _keyspace.Find() != Shard ? $"the keyspace {_keyspace.Name} was deleted or replaced"
-        : _keyspace.IsElsewhere ? $"the keyspace {_keyspace.Name} has left this member; connect again"
+        : _keyspace.IsElsewhere ? Departure
         : null;
+
+    /// <summary>True if it was given up so that its connections continue on another member.</summary>
+    public bool IsMoving { get; private set; }
+
+    private string Departure => $"the keyspace {_keyspace.Name} has left this member; connect again";
 
     /// <summary>Adds a connection.</summary>
     public void Add(long connection, Mailbox mailbox)
@@ -98,6 +103,15 @@ internal sealed class MemberLease : ShardObserver
     /// <summary>Gives up the lease, so that the machine ends its connections.</summary>
     public void GiveUp(string reason) => _owner.GiveUp(this, reason);
 
+    /// <summary>Gives up the lease if its connections must follow the keyspace to another member.</summary>
+    public bool TryMove()
+    {
+        if (!IsMoving && (_keyspace.Find() != Shard || !_keyspace.MovesConnections)) { return false; }
+        IsMoving = true;
+        GiveUp(Departure);
+        return true;
+    }
+
     /// <inheritdoc/>
     protected override void LookForAll()
     {
@@ -105,6 +119,7 @@ internal sealed class MemberLease : ShardObserver
         try
         {
             using IReadView? view = Read();
+            if (view is null && TryMove()) { return; }
             lock (_looking)
             {
                 if (view is not null) { Collect(view, woken); }
@@ -169,7 +184,10 @@ internal sealed class MemberLease : ShardObserver
 
         long now = _keyspace.Scheduler.ForConnections.CoarseMilliseconds;
         NoteProgress(now);
-        if (Absence is { } absence) { GiveUp(absence); }
+        if (Absence is { } absence)
+        {
+            if (!TryMove()) { GiveUp(absence); }
+        }
         else if (now - Math.Max(Volatile.Read(ref _renewed), BusyAt) >= Milliseconds)
         {
             GiveUp(

@@ -48,6 +48,9 @@ internal sealed class Session
     /// <summary>True if the connection ends because the member stops or fails.</summary>
     public bool IsInterrupted { get; set; }
 
+    /// <summary>True if the keyspace has left this member, and the connection is to follow it.</summary>
+    public bool MustMove => Client.Mailbox.Loss is not null && Lease.IsMoving && IsAnswering && !HasEnded;
+
     /// <summary>Takes in what has happened since the last turn, and proposes what has waited for that.</summary>
     public void Resume()
     {
@@ -55,7 +58,12 @@ internal sealed class Session
         Deliveries.NoteOutput();
         Batches.Resume();
         if (HasEnded) { return; }
-        if (Client.Mailbox.Loss is { } loss) { Lose(loss); }
+        if (Client.Mailbox.Loss is { } loss)
+        {
+            if (MustMove) { return; }
+            Lose(loss);
+        }
+
         if (Client.Mailbox.TakeDoubt() && !_hasSentClose)
         {
             using IReadView? view = Lease.Read();
@@ -129,6 +137,29 @@ internal sealed class Session
         Leave();
     }
 
+    /// <summary>Ends the session on this member, and returns its state. All frames must have been sent.</summary>
+    public MovingSession HandOver()
+    {
+        var state = new Handover();
+        Carry(state);
+        Leave(isMoving: true);
+        return new(Lease.Shard, Id, Lease.Id, state.Bytes);
+    }
+
+    /// <summary>Continues where another member has stopped.</summary>
+    public void TakeOver(MovingSession moved)
+    {
+        Carry(new(moved.State));
+        foreach (Channel channel in Channels.InMachine) { Deliveries.TakeOver(channel); }
+    }
+
+    private void Carry(Handover state)
+    {
+        _hasSentClose = state.Carry(_hasSentClose);
+        Channels.Carry(state);
+        Batches.Carry(state);
+    }
+
     private string WhyGone(IReadView? view) =>
         view is not null && !QueueQueries.HasVirtualHost(view, Client.VirtualHost)
             ? $"vhost '{Client.VirtualHost}' is deleted"
@@ -136,11 +167,11 @@ internal sealed class Session
             ? $"the login of user '{Client.User}' is no longer valid for vhost '{Client.VirtualHost}'"
         : "the member's lease has ended, or an operator closed the connection or deleted the vhost; connect again";
 
-    private void Leave()
+    private void Leave(bool isMoving = false)
     {
         if (HasEnded) { return; }
         HasEnded = true;
-        Batches.AuditUnanswered();
+        if (!isMoving) { Batches.AuditUnanswered(); }
         Deliveries.Stop();
         Channels.ReturnMemory();
         _leases.Leave(Lease, Id);

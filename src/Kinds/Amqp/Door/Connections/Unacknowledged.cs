@@ -59,6 +59,13 @@ internal sealed class Unacknowledged(RequestMemory memory, string keyspace) : ID
         _items.Sort();
     }
 
+    /// <summary>Writes its state for another member, or reads it.</summary>
+    public void Carry(Handover state)
+    {
+        Compact();
+        state.Carry(_items, item => (state.Carry(item.Tag), state.Carry(item.Delivery)));
+    }
+
     /// <summary>Removes all messages, and returns their memory.</summary>
     public void Dispose()
     {

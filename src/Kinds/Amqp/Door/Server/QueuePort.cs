@@ -15,20 +15,22 @@ internal static class QueuePort
     /// <summary>Serves a connection. Returns what the next door must know if it continues on another member.</summary>
     /// <param name="connection">The connection, decrypted if it was TLS.</param>
     /// <param name="keyspace">Its port's keyspace.</param>
-    /// <param name="known">What another member has handed over, which only HTTP does. Empty for a new client.</param>
+    /// <param name="known">What another member has handed over. It is empty for a new client.</param>
     /// <param name="stops">Cancelled when the server stops.</param>
     public static async Task<ReadOnlyMemory<byte>?> ServeAsync(
         ConnectionContext connection, QueueKeyspace keyspace, ReadOnlyMemory<byte> known, CancellationToken stops)
     {
+        bool isAmqp = known.Span is [Handover.Format, ..];
         if (known.IsEmpty)
         {
             if (await PeekAsync(connection, keyspace, stops).ConfigureAwait(false) is not { } first) { return null; }
             if (keyspace.IsElsewhere) { return known; }
-            if (!HttpLetters.Contains(first))
-            {
-                await AmqpConnection.ServeAsync(connection, keyspace, stops).ConfigureAwait(false);
-                return null;
-            }
+            isAmqp = !HttpLetters.Contains(first);
+        }
+
+        if (isAmqp)
+        {
+            return await AmqpConnection.ServeAsync(connection, keyspace, known, stops).ConfigureAwait(false);
         }
 
         using var session = new QueueHttpSession(connection, keyspace, known, stops);

@@ -47,6 +47,7 @@ internal sealed class QueueServer(QueueOptions options) : ConnectionDoor<QueueKe
     /// <inheritdoc/>
     protected override QueueKeyspace Open(string name) => new(_options.Node, name)
     {
+        IsRouted = true,
         Log = _options.Log,
         SlowRequests = _options.Slow,
         Audit = _options.Audit,

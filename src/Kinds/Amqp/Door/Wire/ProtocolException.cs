@@ -31,6 +31,9 @@ internal sealed class ProtocolException(ErrorCode code, string explanation)
     /// <summary>The reply code.</summary>
     public ErrorCode Code => code;
 
+    /// <summary>The text that follows the code's name.</summary>
+    public string Explanation { get; } = explanation;
+
     /// <summary>The method that caused the error, if any.</summary>
     public Method Method { get; set; }
 

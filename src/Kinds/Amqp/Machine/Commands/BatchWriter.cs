@@ -79,14 +79,22 @@ public sealed class BatchWriter
     /// <summary>Continues in a buffer with the same bytes, because the node has kept the first one.</summary>
     public void MoveTo(ByteWriter copy) => _bytes = copy;
 
-    /// <summary>Adds a copy of an operation of another batch, with its channel.</summary>
-    public void Copy(BatchWriter source, int index)
+    /// <summary>Returns an operation with its channel. It is valid until this batch changes.</summary>
+    public ReadOnlySpan<byte> OperationAt(int index)
     {
-        source.Seal();
         Seal();
-        int end = index + 1 < source.Count ? source._starts[index + 1] : source.Length;
+        return _bytes.Written[_starts[index]..(index + 1 < Count ? _starts[index + 1] : Length)];
+    }
+
+    /// <summary>Adds a copy of an operation of another batch, with its channel.</summary>
+    public void Copy(BatchWriter source, int index) => Copy(source.OperationAt(index));
+
+    /// <summary>Adds what <see cref="OperationAt"/> of another batch has returned.</summary>
+    public void Copy(ReadOnlySpan<byte> operation)
+    {
+        Seal();
         _starts.Add(_bytes.Length);
-        _bytes.Raw(source._bytes.Written[source._starts[index]..end]);
+        _bytes.Raw(operation);
         _arguments = 0;
     }
 

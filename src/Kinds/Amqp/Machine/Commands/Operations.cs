@@ -25,6 +25,7 @@ internal enum Op : byte
     Cancel = 26,
     SuspendLeases = 27,
     Interrupt = 28,
+    MoveConnection = 29,
     Publish = 30,
     CheckPublish = 31,
     Get = 32,
@@ -64,7 +65,7 @@ internal static class Operations
         or Op.CreateTopic or Op.ChangeTopic or Op.Subscribe or Op.ChangeSubscription or Op.PublishToTopic;
 
     public static bool MovesDeadline(Op operation) =>
-        operation is Op.OpenConnection or Op.RenewLease or Op.SuspendLeases or Op.ChangeDeadline;
+        operation is Op.OpenConnection or Op.RenewLease or Op.SuspendLeases or Op.MoveConnection or Op.ChangeDeadline;
 
     public static OpResult Run(QueueState state, Op operation, ref ByteReader from) => operation switch
     {
@@ -79,6 +80,7 @@ internal static class Operations
         Op.DeleteQueue => QueueOperations.DeleteQueue(state, ref from),
         Op.Purge => QueueOperations.Purge(state, ref from),
         Op.OpenConnection => SessionOperations.OpenConnection(state, ref from),
+        Op.MoveConnection when state.IsFifthRelease => SessionOperations.MoveConnection(state, ref from),
         Op.RenewLease => SessionOperations.RenewLease(state, ref from),
         Op.SuspendLeases => SessionOperations.SuspendLeases(state, ref from),
         Op.Publish => MessageOperations.Publish(state, ref from),

@@ -26,6 +26,20 @@ public static class SessionOperations
     }
 
     /// <summary>
+    /// From feature level 26, alone in a batch of <c>KvCaller.Member</c>: takes a connection from a lease into that of
+    /// the member. It answers like the opening of a connection, and may be repeated. The outcome is
+    /// <see cref="Outcome.Nothing"/> if the connection has ended or belongs to a third lease.
+    /// </summary>
+    public static void MoveConnection(
+        this BatchWriter batch, ulong member, ulong token, long connection, long fromLease, int milliseconds)
+    {
+        ByteWriter to = batch.Add(Op.MoveConnection);
+        to.U64(member);
+        to.U64(token);
+        to.Numbers(connection, fromLease, milliseconds);
+    }
+
+    /// <summary>
     /// Ends the batch's connection, and its lease if it was the last one. Close the channels first, or their unsent
     /// messages count as delivered. A repetition of this batch has the status <see cref="BatchStatus.Gone"/>.
     /// </summary>
@@ -95,6 +109,17 @@ public static class SessionOperations
         if (!from.AtEnd) { return Refusals.Malformed; }
         Connection connection = state.Sessions.Open(member, token, description, length);
         return OpResult.Done(connection.Id, connection.Lease);
+    }
+
+    internal static OpResult MoveConnection(QueueState state, ref ByteReader from)
+    {
+        (ulong member, ulong token, long id, long fromLease) = (from.U64(), from.U64(), from.VarInt(), from.VarInt());
+        int length = ReadLeaseLength(ref from);
+        if (!from.AtEnd) { return Refusals.Malformed; }
+        return state.Sessions.Connection(id) is { } connection
+            && state.Sessions.TryMove(connection, fromLease, member, token, length)
+                ? OpResult.Done(id, connection.Lease)
+                : new(Outcome.Nothing);
     }
 
     internal static OpResult CloseConnection(QueueState state)

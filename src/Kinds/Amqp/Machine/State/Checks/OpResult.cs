@@ -93,7 +93,8 @@ public readonly record struct OpResult(Outcome Outcome)
 
     internal static OpResult Done(params ReadOnlySpan<long> numbers) => new() { Numbers = [.. numbers] };
 
-    internal static OpResult Read(ref ByteReader from)
+    /// <summary>Reads a result of a reply.</summary>
+    public static OpResult Read(ref ByteReader from)
     {
         byte first = from.U8();
         var result = new OpResult((Outcome)(first & ~HasDetails));
@@ -104,7 +105,8 @@ public readonly record struct OpResult(Outcome Outcome)
         return result with { Numbers = [.. numbers] };
     }
 
-    internal void Write(ByteWriter to)
+    /// <summary>Writes it as a part of a reply.</summary>
+    public void Write(ByteWriter to)
     {
         bool hasDetails = _text is not null || !_numbers.IsDefault;
         to.U8((byte)((byte)Outcome | (hasDetails ? HasDetails : 0)));

@@ -35,12 +35,15 @@ public sealed class ChannelState : CachedRow
     public bool IsWindowFull =>
         WindowRoom <= 0 || UnsentBytes >= WindowFactor * QueueLimits.UnsentBytes || Timeout != 0;
 
+    /// <summary>What its door has last been told.</summary>
+    public ChannelNews LastNews => new(News, Connection, Number, Dismissals, Timeout);
+
     /// <summary>True once it has consumed from a queue that cannot hold a burst while the window is full.</summary>
     internal bool TakesBursts { get; set; }
 
     internal long WindowRoom => (WindowFactor * QueueLimits.UnsentMessages) - Unsent;
 
-    internal long Lease { get; init; }
+    internal long Lease { get; set; }
 
     /// <summary>The door has sent the deliveries up to this number.</summary>
     internal long SentThrough { get; set; }
@@ -108,6 +111,13 @@ public sealed class ChannelState : CachedRow
     {
         base.Remove(store);
         DeleteNews(store);
+    }
+
+    /// <summary>Its later news go to another lease, whose door begins with <see cref="LastNews"/>.</summary>
+    internal void MoveTo(long lease, IStoreWriter store)
+    {
+        DeleteNews(store);
+        (Lease, _savedNews) = (lease, 0);
     }
 
     private void DeleteNews(IStoreWriter store)

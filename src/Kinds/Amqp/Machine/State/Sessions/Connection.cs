@@ -60,7 +60,7 @@ public sealed class Connection : CachedRow
     public long Id { get; internal init; }
 
     /// <summary>The id of its lease.</summary>
-    public long Lease { get; internal init; }
+    public long Lease { get; internal set; }
 
     /// <summary>Its virtual host.</summary>
     public string VirtualHost { get; internal init; } = "";

@@ -40,12 +40,8 @@ internal sealed class SessionBook
     /// <summary>Adds a connection for the command's caller. A lease of an earlier run of the member ends.</summary>
     public Connection Open(ulong member, ulong token, string description, int leaseLength)
     {
-        if (_leases.Find(one => one.Member == member && one.Token != token) is { } earlier) { End(earlier); }
-        if (_leases.Find(one => one.Member == member) is not { } lease)
-        {
-            _leases.Add(lease = new() { Id = _state.NextId(), Member = member, Token = token });
-        }
-
+        _leases.FindAll(one => one.Member == member && one.Token != token).ForEach(End);
+        Lease lease = LeaseOf(member, token);
         Renew(lease, leaseLength);
         var connection = new Connection
         {
@@ -58,6 +54,27 @@ internal sealed class SessionBook
         };
         Link(_state.Change(connection));
         return connection;
+    }
+
+    /// <summary>Gives a connection to a member. Its earlier lease stays, whose connections may be moving too.</summary>
+    public bool TryMove(Connection connection, long fromLease, ulong member, ulong token, int leaseLength)
+    {
+        Lease former = Lease(connection.Lease)!;
+        if (former.Id != fromLease && (former.Member, former.Token) != (member, token)) { return false; }
+        Lease lease = LeaseOf(member, token);
+        Renew(lease, leaseLength);
+        _state.Change(connection).Lease = lease.Id;
+        lease.Connections++;
+        Leave(former);
+        foreach (ChannelState channel in connection.Channels.Values.OrderBy(static one => one.Number))
+        {
+            _state.Change(channel).MoveTo(lease.Id, _state.Store);
+            foreach (Consumer consumer in channel.Consumers.Values) { consumer.Lease = lease; }
+            _state.Dispatcher.Wake(channel);
+        }
+
+        if (former.IsSuspended != lease.IsSuspended) { ReplaceSuspendedConsumers(); }
+        return true;
     }
 
     public void Renew(Lease lease, int length) => _state.Change(lease).Deadline = _state.Clock + length;
@@ -161,12 +178,7 @@ internal sealed class SessionBook
             _state.Sweeps.Return(Rows.Key(RowKind.Taken, connection.Id), sentThrough: long.MaxValue);
         }
 
-        Lease lease = Lease(connection.Lease)!;
-        if (--lease.Connections == 0)
-        {
-            _leases.Remove(lease);
-            lease.Remove(_state.Store);
-        }
+        Leave(Lease(connection.Lease)!);
     }
 
     /// <summary>Returns the channel of the operation, and creates it if it is new.</summary>
@@ -261,6 +273,23 @@ internal sealed class SessionBook
         line.Add(consumer);
         _state.Change(consumer).Id = _state.NextId();
         _state.Dispatcher.Mark(consumer.Source);
+    }
+
+    private Lease LeaseOf(ulong member, ulong token)
+    {
+        if (_leases.Find(one => one.Member == member && one.Token == token) is not { } lease)
+        {
+            _leases.Add(lease = new() { Id = _state.NextId(), Member = member, Token = token });
+        }
+
+        return lease;
+    }
+
+    private void Leave(Lease lease)
+    {
+        if (--lease.Connections > 0) { return; }
+        _leases.Remove(lease);
+        lease.Remove(_state.Store);
     }
 
     private void End(Lease lease)
