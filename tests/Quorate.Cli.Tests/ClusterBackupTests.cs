@@ -142,6 +142,51 @@ public sealed class ClusterBackupTests : IDisposable
         Assert.Contains("as of revision 6", await ExpectAsync(ExitCode.Ok, restore));
     }
 
+    [Theory]
+    [InlineData("2026-01-01T12:00:05Z", ExitCode.Ok, "as of revision 11")] // The next backup had only begun.
+    [InlineData("2026-01-01 12:00:06Z", ExitCode.Ok, "as of revision 12")] // The list shows this time.
+    [InlineData("2026-01-01T13:30+02:00", ExitCode.Ok, "20260101T110000Z-a, as of 2026-01-01 11:00:06Z.")]
+    [InlineData("20260101T140030Z", ExitCode.Integrity, "20260101T130000Z-a")]
+    [InlineData("2026-01-01T14:01:00.5-00:00", ExitCode.Ok, "as of revision 14")]
+    [InlineData("2026-01-01T16:00Z", ExitCode.Precondition, "several clusters")]
+    [InlineData("2026-01-01T11:00Z", ExitCode.Precondition, "Its oldest is 20260101T110000Z-a")]
+    [InlineData("2026-01-01T12:30", ExitCode.Usage, "ambiguous")]
+    [InlineData("2026-01-01", ExitCode.Usage, "ambiguous")]
+    [InlineData("01/02/2026 12:30Z", ExitCode.Usage, "no valid time")]
+    internal async Task A_time_selects_the_newest_backup_without_later_writes(string time, ExitCode code, string text)
+    {
+        // The backup of 13:00 is damaged, that of 14:00 records no moment, and the last is of another cluster.
+        for (int hour = 11; hour <= 15; hour++)
+        {
+            var start = new DateTime(2026, 1, 1, hour, 0, 0, DateTimeKind.Utc);
+            BackupManifest backup = await WriteAsync(
+                new Source { Revision = hour, Cluster = hour < 15 ? 0xC1UL : 0xC2 }, BackupShelf.NewId("a", start));
+            DateTime? moment = hour == 14 ? null : start.AddSeconds(5.5);
+            byte[] bytes = (backup with { Started = start, Finished = moment ?? start.AddMinutes(1) }).Encode();
+            File.WriteAllBytes(Path.Combine(Place, BackupShelf.ManifestOf(backup.Id)), hour == 13 ? bytes[1..] : bytes);
+        }
+
+        Assert.Contains("2026-01-01 12:00:06Z", await ExpectAsync(ExitCode.Integrity, "backup", "list", Place));
+        Assert.Contains(text, await ExpectAsync(code, "restore", Place, "--as-of", time, "--data-dir", In("a")));
+    }
+
+    [Fact]
+    public async Task A_time_is_refused_where_it_would_not_decide_the_state()
+    {
+        string member = await CreateMemberAsync();
+        string folder = Path.Combine(Place, (await WriteAsync(new Source())).Id);
+        string[] restore = ["restore", "--as-of", "2999-01-01T00:00Z", "--data-dir", In("a")];
+        foreach (string source in (string[])[member, folder, Directory.GetFiles(folder)[0], In("missing")])
+        {
+            Assert.Contains("no such place", await ExpectAsync(ExitCode.Usage, [.. restore, source]));
+        }
+
+        foreach (string rival in (string[])["--backup=a", "--revision=1", "--keyspace-from=a=b"])
+        {
+            Assert.Contains("only one of them", await ExpectAsync(ExitCode.Usage, [.. restore, Place, rival]));
+        }
+    }
+
     [Fact]
     public async Task A_place_without_backups_does_not_pass_the_verification() =>
         Assert.Contains("no complete backup", await ExpectAsync(ExitCode.Precondition, "backup", "verify", _path));

@@ -37,9 +37,16 @@ internal sealed class ScheduleAdmin(
     {
         if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         if (!S3Folder.TryParse(request.Location, out S3Folder? location)) { return BadLocation; }
-        if (!ScheduleRules.IsValid(request.IntervalMs, request.Keep)) { return BadNumbers; }
+        int keep = request.Retention?.Last ?? request.Keep;
+        KeptPeriods periods = request.Retention is { } retention ? new(retention.Hourly, retention.Daily) : default;
+        if (!ScheduleRules.IsValid(request.IntervalMs, keep, periods)) { return BadNumbers; }
         if (await Objection(call).ConfigureAwait(false) is { } error) { return error; }
         bool storesChoice = _node.Level >= FeatureLevel.FifthRelease;
+        if (periods.IsSet && !storesChoice)
+        {
+            return RpcErrors.NotEverywhere("hourly and daily backups", FeatureLevel.FifthRelease, _node.MemberLevels);
+        }
+
         if (_node.HasEncryptedData && !hasBackupKey)
         {
             if (!request.AllowUnencrypted) { return NoBackupKey; }
@@ -55,10 +62,11 @@ internal sealed class ScheduleAdmin(
             return new RpcError(GrpcStatus.FailedPrecondition, $"the schedule was not changed: {problem}");
         }
 
-        var step = new ScheduleStep.Configure(location.ToString(), request.IntervalMs, request.Keep, Now)
+        var step = new ScheduleStep.Configure(location.ToString(), request.IntervalMs, keep, Now)
         {
             Encrypts = hasBackupKey && _node.Level >= FeatureLevel.EncryptedSchedules,
             AllowsUnencrypted = request.AllowUnencrypted && storesChoice,
+            Periods = periods,
         };
         return await Propose(step, call).ConfigureAwait(false);
     }
@@ -106,6 +114,9 @@ internal sealed class ScheduleAdmin(
             Location = state.Location,
             IntervalMs = state.Interval,
             Keep = state.Keep,
+            Retention = state.Periods.IsSet
+                ? new() { Last = state.Keep, Hourly = state.Periods.Hours, Daily = state.Periods.Days }
+                : null,
             NextUnixMs = state.Running is not null ? 0
                 : state.IsRequested || state.IsAheadOf(Now) ? Now
                 : state.Since.Wall + state.Wait,

@@ -16,15 +16,16 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
     /// <summary>The chunks of its place. Backups that share this object verify each chunk once.</summary>
     public ChunkPool Pool { get; init; } = new(store);
 
-    /// <summary>Chooses a backup by its id, or else the newest. The result owns the store.</summary>
+    /// <summary>Chooses a backup by its id or time, or else the newest. The result owns the store.</summary>
     /// <returns>Null if the store is a file, or a directory without cluster backups.</returns>
     /// <exception cref="CliException">There is no such backup, or the operator must choose one.</exception>
-    public static async Task<ChosenBackup?> OpenAsync(IBackupStore store, string? id, CancellationToken stop)
+    public static async Task<ChosenBackup?> OpenAsync(
+        IBackupStore store, string? id, DateTime? asOf, CancellationToken stop)
     {
         BackupManifest? manifest = null;
         try
         {
-            manifest = await ChooseAsync(store, id, stop);
+            manifest = await BackupChoice.ChooseAsync(store, id, asOf, stop);
             return manifest is null ? null : new(store, manifest);
         }
         finally
@@ -40,7 +41,7 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
             ExitCode.Precondition,
             $"Backup {manifest.Id} has no keyspace {keyspace}. Nothing was restored. It has "
             + $"{string.Join(", ", manifest.Keyspaces.Select(static one => one.Settings.Name))}. Choose an earlier "
-            + "backup with --backup if the keyspace had already been deleted.");
+            + "backup with --as-of or --backup if the keyspace had already been deleted.");
 
     /// <summary>A number that identifies a keyspace of this backup, and is never 0.</summary>
     public ulong IdentityOf(KeyspaceBackup keyspace) =>
@@ -75,73 +76,6 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
 
     /// <inheritdoc/>
     public void Dispose() => store.Dispose();
-
-    private static async Task<BackupManifest?> ChooseAsync(IBackupStore store, string? id, CancellationToken stop)
-    {
-        bool isLocal = store.IsDirectory;
-        if (isLocal && id is null && BackupDirectory.IsAt(store.Place)) { return null; }
-        if (isLocal && id is not null && File.Exists(Path.Combine(store.Place, BackupShelf.ManifestOf(id))))
-        {
-            return await BackupShelf.ReadAsync(store, id, stop); // The folder may have a name that is no id.
-        }
-
-        IReadOnlyList<StoredBackup> all = await BackupShelf.ListAsync(store, stop);
-        if (all.Count == 0 && id is null && isLocal) { return null; }
-        StoredBackup[] fitting = [.. all.Where(backup => backup.IsComplete && backup.Id == (id ?? backup.Id))];
-        if (fitting is not [.. var older, var newest])
-        {
-            throw new CliException(
-                ExitCode.Precondition,
-                $"{store.Place} has no complete backup{(id is null ? "" : $" with the id {id}")}. "
-                + $"'quorate backup list {store.Place}' lists its backups.");
-        }
-
-        BackupManifest chosen = await BackupShelf.ReadAsync(store, newest.Id, stop);
-
-        // An older manifest can only cause a refusal, so it need not be authentic.
-        IBackupStore lenient = store is EncryptedBackupStore encrypted ? encrypted.AcceptingPlaintext() : store;
-        foreach (StoredBackup backup in older)
-        {
-            if (await TryReadAsync(lenient, backup.Id, stop) is not { } other) { continue; }
-            string? doubt = other.Cluster != chosen.Cluster ? $"{store.Place} has backups of several clusters"
-                : IsAhead(other, chosen) ? $"Backup {chosen.Id} has the latest date, but {other.Id} has later writes"
-                : null;
-            if (doubt is not null)
-            {
-                throw new CliException(
-                    ExitCode.Precondition,
-                    $"{doubt}. Nothing was restored. Choose one with --backup; "
-                    + $"'quorate backup list {store.Place}' lists them.");
-            }
-        }
-
-        return chosen;
-    }
-
-    // The date of a backup misleads if its machine had a wrong clock, or if it is the export of a member that lagged.
-    private static bool IsAhead(BackupManifest one, BackupManifest other)
-    {
-        int[] orders =
-        [
-            .. one.Keyspaces.Join(
-                other.Keyspaces, IdOf, IdOf, static (first, second) => first.Revision.CompareTo(second.Revision)),
-        ];
-        return orders.Any(static order => order > 0) && orders.All(static order => order >= 0);
-
-        static (string, ulong) IdOf(KeyspaceBackup keyspace) => (keyspace.Settings.Name, keyspace.Settings.Shard);
-    }
-
-    private static async Task<BackupManifest?> TryReadAsync(IBackupStore store, string id, CancellationToken stop)
-    {
-        try
-        {
-            return await BackupShelf.ReadAsync(store, id, stop);
-        }
-        catch (IOException e) when (e is CorruptFileException or BackupKeyException)
-        {
-            return null; // An older backup that is damaged or has a retired key must not block the restore.
-        }
-    }
 
     // The readers of dumps are synchronous. The command has a thread to spare for the wait.
     private DumpFile Open(

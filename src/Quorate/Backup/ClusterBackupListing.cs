@@ -45,7 +45,7 @@ internal static class ClusterBackupListing
         CultureInfo.InvariantCulture,
         $"{backup.Keyspaces.Length} keyspace{(backup.Keyspaces.Length == 1 ? "" : "s")}"
         + $"{(backup.Together ? " as of one moment" : " NOT as of one moment")}, "
-        + $"{Table.Size(backup.Bytes)}, {backup.Started:u}, cluster {TerminalText.Clean(backup.Cluster)}"
+        + $"{Table.Size(backup.Bytes)}, {BackupChoice.TimeOf(backup):u}, cluster {TerminalText.Clean(backup.Cluster)}"
         + $"{Encryption(backup.Key?.Id)}");
 
     /// <summary>The end of a line that describes a backup with this key; empty if it has none.</summary>
@@ -192,6 +192,7 @@ internal static class ClusterBackupListing
         ["together"] = backup.Together,
         ["cluster"] = backup.Cluster,
         ["started"] = backup.Started.ToString("u", CultureInfo.InvariantCulture),
+        ["asOf"] = BackupChoice.TimeOf(backup).ToString("u", CultureInfo.InvariantCulture),
         ["finished"] = backup.Finished.ToString("u", CultureInfo.InvariantCulture),
         ["bytes"] = backup.Bytes,
         ["notes"] = new JsonArray([.. backup.Notes.Select(static note => (JsonNode)note)]),

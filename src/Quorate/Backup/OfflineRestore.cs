@@ -56,6 +56,9 @@ internal sealed class OfflineRestore
     /// <summary>The options that only this form has.</summary>
     public Option[] Options => [.. _flags.Select(static flag => flag.Option), _others, _asDefault];
 
+    /// <summary><c>--keyspace-from</c>.</summary>
+    public Option OtherSources => _others;
+
     /// <summary>The value of <c>--data-dir</c>; null if it was not given.</summary>
     public string? DataDirectory(ParseResult parsed) =>
         parsed.GetValue(_flags.Single(static flag => flag.Key == SettingKeys.DataDir).Option);

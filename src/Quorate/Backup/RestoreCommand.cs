@@ -20,6 +20,7 @@ internal sealed class RestoreCommand
     };
 
     private readonly Option<string?> _id = Places.IdOption("the newest");
+    private readonly AsOfOption _asOf = new();
     private readonly Option<long> _revision = new("--revision")
     {
         Description = "Restore the state at this revision. Default: the latest.",
@@ -104,10 +105,13 @@ internal sealed class RestoreCommand
     private static Option? FirstGiven(ParseResult parsed, IEnumerable<Option> options) =>
         options.FirstOrDefault(option => parsed.GetResult(option) is { Implicit: false });
 
-    private static Task<ChosenBackup?> OpenAsync(string source, string? id, BackupKeys keys, CancellationToken stop)
+    private static async Task<ChosenBackup?> OpenAsync(
+        string source, string? id, DateTime? asOf, BackupKeys keys, CancellationToken stop)
     {
         (string place, id) = Places.Locate(source, id);
-        return ChosenBackup.OpenAsync(Places.Open(place, keys), id, stop);
+        if (asOf is not null && id is not null) { throw AsOfOption.NoPlace(source); }
+        ChosenBackup? backup = await ChosenBackup.OpenAsync(Places.Open(place, keys), id, asOf, stop);
+        return asOf is not null && backup is null ? throw AsOfOption.NoPlace(source) : backup;
     }
 
     private Verb Build()
@@ -120,14 +124,14 @@ internal sealed class RestoreCommand
             + "same source and --initial-cluster. Exit code 3 if the target has data, 12 if the source is damaged; "
             + "nothing is restored in these cases.",
             "quorate restore ./backups --endpoints http://127.0.0.1:2379",
-            "quorate restore ./backups --keyspace team-a --as team-a-restored",
+            "quorate restore ./backups --keyspace team-a --as team-a-restored --as-of 2026-03-13T14:30Z",
             "quorate restore backup.db --data-dir ./restored",
             "quorate restore ./backups --revision 1000 --name a --initial-cluster "
             + "a=http://127.0.0.1:2380,b=http://127.0.0.1:22380 --initial-advertise-peer-urls http://127.0.0.1:2380 "
             + "--data-dir ./a",
             "quorate restore ./backups --keyspace-from team-a=./team-a --data-dir ./restored")
         {
-            _source, _id, _revision, _skipHash, _bump, _mark, _ignoreClock, _noLabel, _keys, _allowPlaintext,
+            _source, _id, _asOf, _revision, _skipHash, _bump, _mark, _ignoreClock, _noLabel, _keys, _allowPlaintext,
         };
         verb.AddGroup("Options for a running cluster", OnlineOptions);
         verb.AddGroup("Options for a data directory", _offline.Options);
@@ -141,6 +145,7 @@ internal sealed class RestoreCommand
     {
         Option? online = FirstGiven(parsed, [_endpoints, .. OnlineOptions, .. _endpoints.Companions]);
         List<string> problems = [.. Problems(parsed, online)];
+        DateTime? asOf = _asOf.Read(parsed);
         string? dataDirectory = _offline.DataDirectory(parsed);
         BackupKeys keys = _keys.Read(parsed, dataDirectory);
         keys = keys with { RefusesPlaintext = keys.Current is not null && !parsed.GetValue(_allowPlaintext) };
@@ -153,6 +158,7 @@ internal sealed class RestoreCommand
         TextWriter error = parsed.InvocationConfiguration.Error;
         using var progress = new ProgressLine(error);
         bool isMember = request.Source is not null && StoppedMemberSource.IsDataDirectory(request.Source);
+        if (isMember && asOf is not null) { throw AsOfOption.NoPlace(request.Source!); }
         if (isMember) { target?.DemandUsable(); }
         bool usesDirectory = target is not null || isMember;
         if (!usesDirectory && FirstGiven(parsed, [_encryption.File, _encryption.Command]) is not null)
@@ -188,8 +194,14 @@ internal sealed class RestoreCommand
             using ChosenBackup? backup =
                 export is not null ? await ExportAsync(request.Source!, masters, export.FullName, progress, stop)
                 : request.Source is null ? null
-                : await OpenAsync(request.Source, parsed.GetValue(_id), keys, stop);
+                : await OpenAsync(request.Source, parsed.GetValue(_id), asOf, keys, stop);
             progress.Clear();
+            if (backup is not null && (asOf is not null || parsed.GetValue(_keyspace) is not null))
+            {
+                string moment = asOf is null ? "" : $", as of {BackupChoice.TimeOf(backup.Manifest):u}";
+                parsed.InvocationConfiguration.Output.WriteLine($"Using backup {backup.Manifest.Id}{moment}.");
+            }
+
             if (backup is not null) { ClusterBackupListing.PrintNotes(backup.Manifest, error); }
             if (target is null) { await RestoreOnlineAsync(parsed, request, backup, progress, stop); }
             else { _offline.Run(parsed, request, target, backup, _catalog, progress, stop); }
@@ -206,6 +218,12 @@ internal sealed class RestoreCommand
         long bump = parsed.GetValue(_bump);
         if (bump < 0) { yield return $"--bump-revision is {bump}; it must be at least 0."; }
         if (bump > 0 != parsed.GetValue(_mark)) { yield return "--mark-compacted required if --bump-revision"; }
+        if (parsed.GetValue(_asOf) is not null
+            && FirstGiven(parsed, [_id, _revision, _offline.OtherSources]) is { } rival)
+        {
+            yield return $"--as-of and {rival.Name} both choose the state to restore. Give only one of them.";
+        }
+
         if (online is null) { yield break; }
         if (parsed.GetValue(_source) is null) { yield return "Nothing to restore. Give the backup as an argument."; }
         if (FirstGiven(parsed, _offline.Options) is { } offline)
@@ -248,7 +266,6 @@ internal sealed class RestoreCommand
         if (backup is null) { (plan, keyspace) = PlanOfOne(request, keyspace, name, progress); }
         else if (keyspace is not null)
         {
-            console.Output.WriteLine($"Using backup {backup.Manifest.Id}.");
             plan = backup.Plan(backup.Find(keyspace), request.Revision, _catalog, progress, stop);
         }
         else if (name is null && request.Revision == 0)

@@ -11,7 +11,8 @@ namespace Quorate.Backup;
 /// <summary><c>quorate backup schedule set|show|run|clear</c>.</summary>
 internal static class ScheduleCommand
 {
-    private const string SetExample = "quorate backup schedule set --to s3://backups/quorate --every 6h --keep 28";
+    private const string SetExample =
+        "quorate backup schedule set --to s3://backups/quorate --every 5m --keep 24 --keep-hourly 48 --keep-daily 30";
 
     // How long a backup may be due before it is clear that no member takes it.
     private const long OverdueMilliseconds = 60_000;
@@ -46,15 +47,17 @@ internal static class ScheduleCommand
         };
         var every = new Option<string>("--every")
         {
-            Description = "The time from the start of one backup to the start of the next, such as 6h.",
+            Description = "The time from the start of one backup to the start of the next, such as 5m or 6h.",
             HelpName = "duration",
             Required = true,
         };
         var keep = new Option<int?>("--keep")
         {
-            Description = "How many good backups to retain. Older backups of this schedule are deleted. Default: all.",
+            Description = "How many of the latest good backups to retain. Older backups of this schedule are deleted. "
+                + "Default: all, or 1 with --keep-hourly or --keep-daily.",
             HelpName = "count",
         };
+        (Option<int?> hourly, Option<int?> daily) = (Period("--keep-hourly", "hours"), Period("--keep-daily", "days"));
         Option<bool> unencrypted = BackupKeyOptions.AllowUnencrypted();
         return Subcommand(
             "set",
@@ -64,13 +67,37 @@ internal static class ScheduleCommand
             {
                 ScheduleSetRequest request =
                     RequestOf(parsed.GetValue(to)!, parsed.GetValue(every)!, parsed.GetValue(keep));
+                AddPeriods(request, new(parsed.GetValue(hourly) ?? 0, parsed.GetValue(daily) ?? 0));
                 request.AllowUnencrypted = parsed.GetValue(unencrypted);
                 ScheduleResponse schedule = await VerbCalls.CallAsync(
                     cluster.Client, Rpcs.ScheduleSet, request, cluster.Timeout, isWrite: true, stop);
                 cluster.Print(schedule, Lines(schedule));
-                return ExitCode.Ok;
+                return request.Retention is null || schedule.Retention is not null
+                    ? ExitCode.Ok
+                    : throw new CliException(
+                        ExitCode.Precondition,
+                        "The member is too old for --keep-hourly and --keep-daily, so the schedule now retains all "
+                        + "backups. Upgrade all members, and set it again.");
             },
-            SetExample, to, every, keep, unencrypted);
+            SetExample, to, every, keep, hourly, daily, unencrypted);
+
+        static Option<int?> Period(string name, string unit) => new(name)
+        {
+            Description = $"Also retain the first backup of each of so many {unit} (UTC) that have one.",
+            HelpName = "count",
+        };
+    }
+
+    private static void AddPeriods(ScheduleSetRequest request, KeptPeriods periods)
+    {
+        if (!periods.IsSet) { return; }
+        request.Retention = new() { Last = Math.Max(1, request.Keep), Hourly = periods.Hours, Daily = periods.Days };
+        request.Keep = 0;
+        if (ScheduleRules.IsValid(request.IntervalMs, request.Retention.Last, periods)) { return; }
+        throw new CliException(
+            ExitCode.Usage,
+            "--keep-hourly and --keep-daily must not be negative, and their sum with --keep must be at most "
+            + $"{ScheduleRules.MaxBackups}.");
     }
 
     private static ScheduleSetRequest RequestOf(string to, string every, int? keep)
@@ -156,9 +183,10 @@ internal static class ScheduleCommand
             ? "Encryption:    required; only members with a backup key take backups"
             : schedule.AllowUnencrypted ? "Encryption:    not required, because of --allow-unencrypted"
             : "Encryption:    not required, unless a member encrypts at rest";
+        string periods = schedule.Retention is { } kept ? $", {kept.Hourly} hourly and {kept.Daily} daily ones" : "";
         yield return schedule.Keep == 0
             ? "Retention:     all backups"
-            : $"Retention:     the last {schedule.Keep} good backups ({schedule.Retained.Count} so far)";
+            : $"Retention:     the last {schedule.Keep} good backups{periods} ({schedule.Retained.Count} so far)";
         yield return schedule.LastSuccess is { } good
             ? $"Last success:  {Describe(good)}, {good.Bytes} bytes"
             : "Last success:  none";

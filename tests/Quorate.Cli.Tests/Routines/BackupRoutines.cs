@@ -20,7 +20,7 @@ public sealed class BackupRoutines : Routine
         Type("quorate member replace b");
         await Data.ReadAsync("b");
 
-        Terminal.Placeholders["20260313T020000Z-0093d1f7"] = Type("basename backups/2*").Trim();
+        Terminal.Placeholders["2026-03-13T14:30Z"] = Type("date -u +%FT%T.%6NZ").Trim();
         Type("quorate keyspace delete orders --yes");
         Follow("Restore one keyspace");
         Shows("kept", Type("quorate kv get first --keyspace orders-yesterday"));

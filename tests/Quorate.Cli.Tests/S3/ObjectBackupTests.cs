@@ -82,7 +82,7 @@ public sealed class ObjectBackupTests
         await PutAsync(client, "replaced", 300_000);
         await cluster.RunAsync($"backup --all --to {place}");
         using ChosenBackup? second = await ChosenBackup.OpenAsync(
-            Places.Open(place, BackupKeys.None), id: null, Stop);
+            Places.Open(place, BackupKeys.None), id: null, asOf: null, Stop);
         Assert.Equal(new(400_000, 300_000), second!.Find("s3").Chunks);
         await ExpectAsync(ExitCode.Ok, "Deleted 0 ", $"backup prune {place}");
         string target = $"--as other --endpoints {cluster.ClientUrl("a")}";
@@ -135,7 +135,8 @@ public sealed class ObjectBackupTests
         await PutAsync(client, "replaced", 300_000);
         await cluster.RunAsync("backup schedule run");
         await Eventually.TrueAsync(() => ChunksIn(place) is { Length: 2 } now && now.Intersect(before).Count() == 1);
-        await cluster.RunAsync("keyspace delete s3 --yes", $"restore {place} --keyspace s3");
+        await cluster.RunAsync("backup schedule set --to s3://backups --every 24h --keep-daily 7");
+        await cluster.RunAsync("keyspace delete s3 --yes", $"restore {place} --keyspace s3 --as-of 2999-01-01T00:00Z");
         await CheckAsync(cluster, "a");
     }
 

@@ -132,6 +132,28 @@ public sealed class BackupScheduleTests
     }
 
     [Fact]
+    public void Frequent_backups_thin_out_to_the_first_of_each_hour_and_day_from_level_26()
+    {
+        var set = new ScheduleStep.Configure(Place, Hour / 12, 2, _now.Wall) { Periods = new(Hours: 3, Days: 2) };
+        Assert.False(Apply(ScheduleBook.Encode(set).Span, FeatureLevel.FifthRelease - 1).IsSet);
+        Assert.False(Apply(ScheduleBook.Encode(set with { Keep = 996 }).Span, FeatureLevel.FifthRelease).IsSet);
+        ScheduleState state = Apply(ScheduleBook.Encode(set).Span, FeatureLevel.FifthRelease);
+
+        // The days of the outage do not count.
+        DateTimeOffset start = DateTimeOffset.UnixEpoch.AddHours(23);
+        for (int i = 0; i < 60; i++)
+        {
+            state = Take(BackupShelf.NewId("a", start.AddMinutes(5 * i).AddDays(i < 36 ? 0 : 7)));
+        }
+
+        Assert.Equal(
+            ["02T0000", "02T0100", "09T0200", "09T0300", "09T0350", "09T0355"],
+            state.Retained.Select(static id => id[6..13]));
+        Assert.Equal(54, state.Obsolete.Except(state.Retained).Count());
+        Assert.False(Configure(keep: 1).Periods.IsSet);
+    }
+
+    [Fact]
     public void Failures_back_off_and_either_clock_makes_a_backup_due()
     {
         Configure(keep: 1);

@@ -57,6 +57,7 @@ public static class ScheduleBook
             Inconsistency = reader.Remaining > 0 ? reader.Text() : "",
             IsEncrypted = reader.Remaining > 0 && reader.Bool(),
             AllowsUnencrypted = reader.Remaining > 0 && reader.Bool(),
+            Periods = ReadPeriods(ref reader),
         };
         Invariant.Holds(reader.AtEnd && format == Format, $"the schedule has {bytes.Length} bytes, format {format}");
         return state;
@@ -75,8 +76,7 @@ public static class ScheduleBook
                 writer.VarInt(set.Interval);
                 writer.VarUInt((ulong)set.Keep);
                 writer.VarInt(set.Time);
-                if (set.Encrypts || set.AllowsUnencrypted) { writer.Bool(set.Encrypts); }
-                if (set.AllowsUnencrypted) { writer.Bool(true); }
+                WriteOptions(writer, set.Encrypts, set.AllowsUnencrypted, set.Periods);
                 break;
             case ScheduleStep.Clear:
                 Begin(StepKind.Clear, "");
@@ -152,6 +152,7 @@ public static class ScheduleBook
             {
                 Encrypts = knowsKeys && reader.Remaining > 0 && reader.Bool(),
                 AllowsUnencrypted = level >= FeatureLevel.FifthRelease && reader.Remaining > 0 && reader.Bool(),
+                Periods = level >= FeatureLevel.FifthRelease ? ReadPeriods(ref reader) : default,
             },
             StepKind.Clear => new ScheduleStep.Clear(),
             StepKind.Request => new ScheduleStep.Request(),
@@ -190,11 +191,23 @@ public static class ScheduleBook
         WriteAttempt(writer, state.LastFailure);
         writer.Texts(state.Retained);
         writer.Texts(state.Obsolete);
-        bool hasMarks = state.IsEncrypted || state.AllowsUnencrypted;
+        bool hasMarks = state.IsEncrypted || state.AllowsUnencrypted || state.Periods.IsSet;
         if (state.Inconsistency.Length > 0 || hasMarks) { writer.Text(state.Inconsistency); }
-        if (hasMarks) { writer.Bool(state.IsEncrypted); }
-        if (state.AllowsUnencrypted) { writer.Bool(true); }
+        WriteOptions(writer, state.IsEncrypted, state.AllowsUnencrypted, state.Periods);
     }
+
+    private static void WriteOptions(ByteWriter writer, bool encrypts, bool allowsUnencrypted, KeptPeriods periods)
+    {
+        if (encrypts || allowsUnencrypted || periods.IsSet) { writer.Bool(encrypts); }
+        if (allowsUnencrypted || periods.IsSet) { writer.Bool(allowsUnencrypted); }
+        if (!periods.IsSet) { return; }
+        writer.VarUInt((ulong)periods.Hours);
+        writer.VarUInt((ulong)periods.Days);
+    }
+
+    private static KeptPeriods ReadPeriods(ref ByteReader reader) => reader.Remaining > 0
+        ? new(reader.Count(ScheduleRules.MaxBackups), reader.Count(ScheduleRules.MaxBackups))
+        : default;
 
     private static void WriteAttempt(ByteWriter writer, BackupAttempt? attempt)
     {

@@ -19,8 +19,9 @@ public static class ScheduleRules
     private const long MaxBackOff = 15 * 60_000;
 
     /// <summary>True if a schedule may have this interval and retention.</summary>
-    public static bool IsValid(long interval, int keep) =>
-        interval is >= MinInterval and <= MaxInterval && keep is >= 0 and <= MaxBackups;
+    public static bool IsValid(long interval, int keep, KeptPeriods periods = default) =>
+        interval is >= MinInterval and <= MaxInterval && keep >= (periods.IsSet ? 1 : 0)
+        && periods is { Hours: >= 0, Days: >= 0 } && (long)keep + periods.Hours + periods.Days <= MaxBackups;
 
     /// <summary>The state after a step. A step that is not allowed now returns the same object.</summary>
     public static ScheduleState Apply(ScheduleState state, ScheduleStep step, EntryTime now)
@@ -29,11 +30,13 @@ public static class ScheduleRules
         BackupAttempt? running = state.Running;
         return step switch
         {
-            ScheduleStep.Configure set when IsValid(set.Interval, set.Keep) => Configure(state, set, now) with
-            {
-                IsEncrypted = state.IsEncrypted || set.Encrypts,
-                AllowsUnencrypted = set.AllowsUnencrypted,
-            },
+            ScheduleStep.Configure set when IsValid(set.Interval, set.Keep, set.Periods) =>
+                Configure(state, set, now) with
+                {
+                    IsEncrypted = state.IsEncrypted || set.Encrypts,
+                    AllowsUnencrypted = set.AllowsUnencrypted,
+                    Periods = set.Periods,
+                },
             ScheduleStep.Clear =>
                 Abandon(state) with { Interval = 0, IsRequested = false, Failures = 0, IsEncrypted = false },
             ScheduleStep.Request when state.IsSet => state with { IsRequested = true },
@@ -78,13 +81,14 @@ public static class ScheduleRules
         BackupAttempt attempt = state.Running! with { Bytes = bytes };
         ImmutableArray<string> good = state.Retained.Add(attempt.Id);
         int expired = state.Keep == 0 || state.Inconsistency.Length > 0 ? 0 : Math.Max(0, good.Length - state.Keep);
+        HashSet<string> spared = [.. state.Periods.Select(good)];
         return state with
         {
             Running = null,
             LastSuccess = attempt,
             Failures = 0,
-            Retained = Newest(good[expired..]),
-            Obsolete = Newest(state.Obsolete.AddRange(good[..expired])),
+            Retained = Newest([.. good[..expired].Where(spared.Contains), .. good[expired..]]),
+            Obsolete = Newest(state.Obsolete.AddRange(good[..expired].RemoveAll(spared.Contains))),
             Since = attempt.Began,
             Wait = state.Interval,
         };

@@ -39,6 +39,9 @@ public sealed record ScheduleState
     /// <summary>How many good backups are retained; 0: all.</summary>
     public int Keep { get; init; }
 
+    /// <summary>Which older backups are retained too.</summary>
+    public KeptPeriods Periods { get; init; }
+
     /// <summary>True if only members with a backup key may take backups. It lasts until the schedule ends.</summary>
     public bool IsEncrypted { get; init; }
 

@@ -21,6 +21,9 @@ public abstract record ScheduleStep
 
         /// <summary>See <see cref="ScheduleState.AllowsUnencrypted"/>. True needs feature level 26.</summary>
         public bool AllowsUnencrypted { get; init; }
+
+        /// <summary>See <see cref="ScheduleState.Periods"/>.</summary>
+        public KeptPeriods Periods { get; init; }
     }
 
     /// <summary>An operator ends the schedule.</summary>

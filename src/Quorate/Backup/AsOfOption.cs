@@ -1,0 +1,43 @@
+using System.CommandLine;
+using System.Globalization;
+using Quorate.Cli;
+
+namespace Quorate.Backup;
+
+/// <summary><c>restore --as-of TIME</c>.</summary>
+internal sealed class AsOfOption : Option<string?>
+{
+    private const string Examples = "2026-03-13T14:30:00Z or 2026-03-13T15:30+01:00";
+
+    public AsOfOption()
+        : base("--as-of")
+    {
+        Description = $"Restore the newest cluster backup that has no write after this time, such as {Examples}.";
+        HelpName = "time";
+    }
+
+    /// <summary>The error for a source that offers no choice of cluster backups.</summary>
+    public static CliException NoPlace(string source) => new(
+        ExitCode.Usage,
+        $"--as-of chooses among the backups that 'backup --all' or a schedule has written to a place, but {source} is "
+        + "no such place. Nothing was restored. Give the place, or omit --as-of.");
+
+    /// <summary>Returns the time in UTC; null if the option was not given.</summary>
+    /// <exception cref="CliException">The text does not name one moment.</exception>
+    public DateTime? Read(ParseResult parsed)
+    {
+        if (parsed.GetValue(this) is not { } text) { return null; }
+        string[] times = ["yyyy-MM-dd'T'HH:mm", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFF", "yyyyMMdd'T'HHmmss"];
+        string[] zones = ["'Z'", "zzz", "zz"];
+        return Parse(text, [.. times.SelectMany(_ => zones, static (time, zone) => time + zone)])
+            ?? throw new CliException(
+                ExitCode.Usage,
+                $"--as-of is '{text}', which is "
+                + (Parse(text, [.. times, "yyyy-MM-dd", "HH:mm", "HH:mm:ss"]) is null ? "no valid time" : "ambiguous")
+                + $". Give a date, a time of day and a time zone, such as {Examples}.");
+    }
+
+    private static DateTime? Parse(string text, string[] formats) => DateTimeOffset.TryParseExact(
+        text.Replace(' ', 'T').ToUpperInvariant(), formats, CultureInfo.InvariantCulture,
+        DateTimeStyles.AssumeUniversal, out DateTimeOffset time) ? time.UtcDateTime : null;
+}
