@@ -18,6 +18,7 @@ declare -A soak=(
   [rights]='RightsMatrixTests'
   [dev]='DevSoakTests'
   [testing-guide]='TestingGuideTests A_thousand_resets'
+  [growth]='GrowthDrillTests'
   [seven-nodes]='SevenNodesTests'
   [kafka-shards]='Sharded_transactions_are_whole'
   [kafka-clients]='Platformatic_loses_nothing Groups_read_every_record_whoever_is_killed Librdkafka_sends_offsets'

@@ -155,6 +155,7 @@ internal static class ClusterJoin
         string[] own = [.. settings.AdvertisePeerUrls.Select(static url => url.Text)];
         MemberListResponse list = await ListAsync(client, stop);
         ServerEncryption.CheckJoin(settings, list.RequiresEncryption); // Before the cluster adds or removes a member.
+        await RefuseLoopbackAsync(settings, list, stop);
         IEnumerable<Member> members = list.Members;
         Member? self = members.FirstOrDefault(member => member.PeerURLs.Intersect(own).Any());
         if (settings.StatefulSetReplicas > 0)
@@ -207,6 +208,29 @@ internal static class ClusterJoin
         {
             throw new RpcFailure(e.Status, $"the cluster is unreachable or has no quorum ({e.Message})", e.WasSent, e);
         }
+    }
+
+    // Only one side dials the link between two members, so such a join could succeed, and fail its clients later.
+    // If both sides have loopback addresses, tunnels may connect them.
+    private static async Task RefuseLoopbackAsync(
+        ServerSettings settings, MemberListResponse list, CancellationToken stop)
+    {
+        bool isLocal = settings.AdvertisePeerUrls.All(static url => url.IsLoopback);
+        if (list.Members.FirstOrDefault(one => one.Name.Length > 0 && one.PeerURLs.All(IsLoopback) != isLocal)
+                is not { } other
+            || !await MachineAddress.IsOfAnotherAsync(settings.Join[0].Host, stop))
+        {
+            return;
+        }
+
+        (string who, string url) = isLocal
+            ? ("this server", settings.AdvertisePeerUrls[0].Text)
+            : ($"member {other.Name}", string.Join(',', other.PeerURLs));
+        throw new ClusterStartException(
+            $"{who} has the peer URL {url}, which other machines cannot reach. Nothing was changed. Restart {who} with "
+            + "an address of its network in --listen-peer-urls, and join again");
+
+        static bool IsLoopback(string text) => ServerUrl.TryParse(text, out ServerUrl? url) is null && url!.IsLoopback;
     }
 
     // A DNS cache may still hold an address that Kubernetes has since given to a pod of another cluster.

@@ -26,6 +26,22 @@ internal static class MachineAddress
         }
     }
 
+    /// <summary>True if a host is known to have no address of this machine.</summary>
+    public static async Task<bool> IsOfAnotherAsync(string host, CancellationToken stop)
+    {
+        try
+        {
+            IPAddress[] addresses = await Dns.GetHostAddressesAsync(host, stop);
+            return !addresses.Any(IPAddress.IsLoopback) && !NetworkInterface.GetAllNetworkInterfaces()
+                .SelectMany(static one => one.GetIPProperties().UnicastAddresses)
+                .Any(own => addresses.Contains(own.Address));
+        }
+        catch (Exception e) when (e is SocketException or NetworkInformationException or ArgumentException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>The interface of the default route is the one that leads to others, as in etcd; IPv4 first. Without a route, any that is not of this machine alone.</summary>
     internal static IPAddress? Choose(IPAddress listen, IEnumerable<(IPAddress Address, bool HasDefaultRoute)> addresses) =>
         addresses.Where(a => !IPAddress.IsLoopback(a.Address) && !a.Address.IsIPv6LinkLocal)

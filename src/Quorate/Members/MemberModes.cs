@@ -13,6 +13,9 @@ internal static class MemberModes
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(500);
 
+    // Idle AMQP connections that were forwarded to a member leave it within this time after its replica.
+    private static readonly TimeSpan HandoverTime = TimeSpan.FromSeconds(1);
+
     /// <summary>Empties a member.</summary>
     public static Verb Drain()
     {
@@ -139,6 +142,7 @@ internal static class MemberModes
                 toldLoss = loss;
                 if (held == 0)
                 {
+                    await Task.Delay(HandoverTime, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                     await SafetyWait.ForRepairs.RunAsync(
                         [client], $"Member {member.Name} has no replicas", wait - Stopwatch.GetElapsedTime(start),
                         output, stop);

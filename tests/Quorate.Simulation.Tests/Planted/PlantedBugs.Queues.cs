@@ -81,6 +81,14 @@ internal static partial class PlantedBugs
         ]),
         new("queues-a-lease-leaves-its-taken-messages", 0, "SessionBook.Close", "connection.Channels.Count > 0",
             "Lease(connection.Lease)!.Evictions == 0"),
+        new("queues-a-late-move-takes-a-connection-back", 0, "SessionBook.TryMove", "former.Id != fromLease",
+            "fromLease < 0")
+        {
+            Test = new(
+                "Quorate.Amqp.Tests",
+                "Quorate.Amqp.Tests.MoveTests.A_late_repetition_of_a_move_does_not_take_the_connection_back",
+                "the doors of the scenarios forward no connections"),
+        },
         new("queues-a-late-batch-is-applied", 0, "BatchRunner.Run", "reply.U8((byte)BatchStatus.Gone);",
             """RunAs(state, "/", default, kind, isAlarmed, from, new()); reply.U8((byte)BatchStatus.Gone);"""),
         new("queues-an-ack-reaches-a-new-queue-of-the-same-name", 0, "QueueOperations.Declare", "Id = state.NextId()",
