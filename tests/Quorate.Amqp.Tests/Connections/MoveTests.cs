@@ -114,7 +114,7 @@ public sealed class MoveTests : IDisposable
             {
                 if (random?.Chance(1, 3) == true) { door.MoveKeyspace(); }
                 speaker.Flush(random?.Below(1 << random.Below(12)) ?? int.MaxValue);
-                door.Run(random?.Below(1500) ?? 0);
+                door.Run(random?.Below(heard.Count == 0 ? 100 : 1500) ?? 0); // The handshake has a timeout.
             }
 
             // A delivery may overtake the answer to the request that has caused it.
