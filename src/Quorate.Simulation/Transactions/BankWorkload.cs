@@ -155,7 +155,9 @@ internal sealed record BankWorkload : TransactionWorkload, ISimLedger
             foreach (string text in EventsOf(transfer)) { request.Add(Events!, events.Publish(key: text, text)); }
 
             // Plain appends meet the offsets that the transfer reserves.
-            ShardId[] shards = [.. session.Cluster.Created.Find(Events!)!.Shards];
+            Keyspace map = session.Cluster.Created.Find(Events!)!;
+            if (!map.IsSpread) { map = session.Cluster.LeaderOf(map.Shard)?.Core?.Keyspaces.Find(map.Shard) ?? map; }
+            ShardId[] shards = [.. map.Shards];
             ShardId shard = shards[session.Random.Below(shards.Length)];
             session.Cluster.After(
                 session.Random.Between(0, 30_000), () => session.Cluster.ProposeAtLeader(shard, events.Noise));

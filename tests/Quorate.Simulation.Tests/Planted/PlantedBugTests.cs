@@ -22,7 +22,8 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         ImmutableArray<PlantedBug> bugs = [.. PlantedBugs.All.Where(bug => only.Any(part => bug.Name.Contains(part, StringComparison.Ordinal)))];
         if (int.TryParse(Environment.GetEnvironmentVariable("QUORATE_PLANTED_SEEDS"), CultureInfo.InvariantCulture, out int seeds))
         {
-            bugs = [.. bugs.Select(bug => bug with { From = 1, Seeds = seeds })];
+            const int Late = (int)ConversionPlans.FirstSeed; // Some faults strike only from this seed on.
+            bugs = [.. bugs.Select(bug => bug with { From = bug.From < Late ? 1 : Late, Seeds = seeds })];
         }
 
         var hunt = new PlantedHunt(bugs);

@@ -4,8 +4,11 @@ namespace Quorate.Simulation.Tests.Planted;
 
 internal static partial class PlantedBugs
 {
+    private const string FirstSplitTests = "Quorate.DynamoDb.Tests.Shards.FirstSplitTests.";
+    private const string TableConversionTests = "Quorate.Server.Tests.DynamoDb.TableConversionTests.";
+
     private static IEnumerable<PlantedBug> InTables =>
-        InConsistentTables.Select(static bug => bug with { Scenario = "tables" });
+        InConsistentTables.Concat(InConvertedTables).Select(static bug => bug with { Scenario = "tables" });
 
     private static ImmutableArray<PlantedBug> InConsistentTables =>
     [
@@ -37,5 +40,49 @@ internal static partial class PlantedBugs
         new("tables-a-shard-keeps-a-deleted-table", 0, "Catalogue.Complete", "Remove(table);", ""),
         new("tables-a-write-ignores-locks", 0, "WriteItem.Apply", "state.Items.IsLocked(row)", "row.Length == 0"),
         new("tables-a-backfill-adds-nothing", 0, "Backfill.Step", "state.Indexes.Fill(table, index, row, item);", ""),
+    ];
+
+    private static ImmutableArray<PlantedBug> InConvertedTables =>
+    [
+        new("tables-the-first-split-forgets-tokens", 0, "TransactItems.PrecedesSplit",
+            "InvocationBook.Has(firstShard, TokenSlot, token)", "false"),
+        new("tables-an-old-map-bypasses-two-phase-commit", 0, "TransactItems.Apply",
+            "if (state.Head.IsSharded) { return new(ReplyStatus.Moved); }", ""),
+        new("tables-the-first-split-starts-no-outbox-job", 0, "TableService.JobsOf", "!map.HasSites", "map.IsSpread"),
+        new("tables-an-old-map-activates-a-table-at-once", 0, "Catalogue.HasCopies", "state.Head.IsSharded", "false")
+        {
+            Test = new(
+                DynamoDbTests, FirstSplitTests + "A_change_from_a_member_with_an_old_map_waits_for_the_other_shards",
+                "requests wait for a shard that lacks their table, and the clients enable no stream later"),
+        },
+        new("tables-a-backfill-activates-its-index-after-the-first-split", 0, "Backfill.Step",
+            " && !state.Head.IsSharded", "")
+        {
+            Test = new(
+                DynamoDbTests,
+                FirstSplitTests + "A_running_backfill_continues_in_both_shards_and_neither_activates_the_index",
+                "the backfills of a run take one step"),
+        },
+        new("tables-the-first-split-rebuilds-restored-indexes", 0, "ShardSplit.Split",
+            "ResyncShards.ForgetRestore(state.Store);", "")
+        {
+            Test = new(
+                DynamoDbTests, FirstSplitTests + "Only_a_restore_after_the_first_split_rebuilds_the_indexes",
+                "no run restores a backup"),
+        },
+        new("tables-an-old-map-deletes-a-table-in-one-shard", 0, "TableCatalogue.ChangeTableAsync",
+            " && !HasSplit(map.Shard)", "")
+        {
+            Test = new(
+                ServerTests, TableConversionTests + "A_member_with_an_old_map_deletes_a_table_in_all_shards",
+                "a write must pass a member that still knows the table, and reach the new shard before the copy"),
+        },
+        new("tables-an-old-map-hides-a-stream-shard", 0, "TableStream.ReadOwnHeadsAsync",
+            "_map.HasSites", "!_map.IsSpread")
+        {
+            Test = new(
+                ServerTests, TableConversionTests + "A_member_with_an_old_map_lists_both_children_of_a_stream_shard",
+                "a run reads its streams after healing"),
+        },
     ];
 }

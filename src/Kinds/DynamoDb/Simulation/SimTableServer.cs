@@ -13,6 +13,7 @@ namespace Quorate.DynamoDb.Simulation;
 internal sealed class SimTableServer : SimDoorServer
 {
     private const long StartMicros = 50_000;
+    private const long LongestMapLagMicros = 2_000_000;
 
     private readonly SimTableDoor _doors;
     private readonly Prng _random;
@@ -30,6 +31,14 @@ internal sealed class SimTableServer : SimDoorServer
     public bool IsServing => IsOpen && _connections > 0;
 
     private bool IsOpen => _open?.Life == Node.Lives && Node.Core is not null;
+
+    /// <summary>Keeps the door from seeing changes of the map for a time.</summary>
+    public void HoldMap(long micros)
+    {
+        if (!IsOpen || TryOpen() is not { HeldMap: null } door) { return; }
+        door.HeldMap = door.Keyspaces;
+        _doors.Cluster.After(micros, () => door.HeldMap = null);
+    }
 
     protected override SimDoorNode Open(Keyspace keyspace)
     {
@@ -94,6 +103,12 @@ internal sealed class SimTableServer : SimDoorServer
     private void KeepOpen()
     {
         if (!IsOpen) { Node.Do(_ => TryOpen()); }
+        bool awaitsFirstSplit = Node.Core?.Keyspaces.Find(_doors.Shard) is { IsSpread: false, WantedShards: > 0 };
+        if (awaitsFirstSplit && !_doors.Cluster.IsHealed && _random.Chance(1, 8))
+        {
+            HoldMap(_random.Between(0, LongestMapLagMicros));
+        }
+
         _doors.Cluster.After(StartMicros, KeepOpen);
     }
 

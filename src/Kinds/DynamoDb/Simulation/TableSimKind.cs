@@ -18,7 +18,7 @@ internal static class TableSimKind
             new(
                 "tables",
                 "DynamoDB clients use items, transactions, indexes, streams and TTL under faults, while shards split.",
-                TableScenario.Plan),
+                static seed => ConversionPlans.Vary(TableScenario.Plan(seed))),
             new(
                 "sites",
                 "An available keyspace must converge after partitions, wrong clocks, lost sites and old disks.",
