@@ -81,6 +81,7 @@ public sealed class StoredDataTests
 
     // Goal: the Redis, sharded Redis and Kafka keyspaces of three killed members open whole. They stay whole after this
     // build has written to them at its own feature level and was killed too. Every member changes its number of loops.
+    // The keyspaces with one shard also stay whole when they become sharded.
     [Theory]
     [MemberData(nameof(ReleasesWithKinds))]
     public async Task Redis_and_Kafka_keyspaces_open_whole_take_writes_and_open_again(string release)
@@ -101,6 +102,11 @@ public sealed class StoredDataTests
         ServerProcess.StartAll(servers);
         await stored.DemandClientOutputAsync(ports[^1]);
         foreach (KindPorts member in ports) { await DemandWrittenAsync(member); }
+
+        await ShardAsync(servers[0], "redis", "kafka");
+        await stored.DemandClientOutputAsync(ports[1]);
+        await DemandWrittenAsync(ports[1]);
+        await DemandWritesAsync(ports[1]);
     }
 
     // Goal: the backups of a Redis, a sharded Redis and a Kafka keyspace are restored whole, and take writes.
@@ -144,7 +150,8 @@ public sealed class StoredDataTests
         await DemandWritesAsync(ports);
     }
 
-    // Goal: objects, tables and every shape of keyspace open whole, and stay whole at this build's feature level.
+    // Goal: objects, tables and every shape of keyspace open whole, and stay whole at this build's feature level,
+    // also when the keyspaces with one shard become sharded.
     [Theory]
     [MemberData(nameof(ReleasesWithShapes))]
     public async Task Every_shape_of_keyspace_opens_whole_takes_writes_and_opens_again(string release)
@@ -161,6 +168,9 @@ public sealed class StoredDataTests
         SetLoops(servers, 4, 3, 1);
         ServerProcess.StartAll(servers);
         await stored.DemandClientOutputAsync(ports[^1]);
+
+        await ShardAsync(servers[0], "redis", "single", "dynamodb");
+        await stored.DemandClientOutputAsync(ports[1]);
     }
 
     [Theory]
@@ -242,6 +252,14 @@ public sealed class StoredDataTests
 
     private static ServerProcess[] MembersOf(StoredData stored, string directory) =>
         [.. stored.Members(directory, [.. Directory.EnumerateDirectories(stored[directory]).Select(static path => Path.GetFileName(path)).Order(StringComparer.Ordinal)])];
+
+    // The command returns when the keyspace has its shards.
+    private static Task ShardAsync(ServerProcess server, params string[] keyspaces) => SideBySide.RunAsync(
+        keyspaces,
+        name => Eventually.HoldsAsync(() =>
+        {
+            Tool.Quorate("keyspace", "update", name, "--shards", "3", "--endpoints", $"{server.Endpoint}").Succeeded();
+        }));
 
     private static void SetLoops(ServerProcess[] servers, params int[] loops)
     {
