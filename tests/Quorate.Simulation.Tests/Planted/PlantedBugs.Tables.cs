@@ -47,7 +47,12 @@ internal static partial class PlantedBugs
         new("tables-the-first-split-forgets-tokens", 0, "TransactItems.PrecedesSplit",
             "InvocationBook.Has(firstShard, TokenSlot, token)", "false"),
         new("tables-an-old-map-bypasses-two-phase-commit", 0, "TransactItems.Apply",
-            "if (state.Head.IsSharded) { return new(ReplyStatus.Moved); }", ""),
+            "if (state.Head.IsSharded) { return new(ReplyStatus.Moved); }", "")
+        {
+            Test = new(
+                DynamoDbTests, FirstSplitTests + "An_earlier_token_keeps_its_reply_and_no_new_one_is_stored",
+                "few runs repeat a transaction within the first shard through a new map, and then through an old one"),
+        },
         new("tables-the-first-split-starts-no-outbox-job", 0, "TableService.JobsOf", "!map.HasSites", "map.IsSpread"),
         new("tables-an-old-map-activates-a-table-at-once", 0, "Catalogue.HasCopies", "state.Head.IsSharded", "false")
         {
