@@ -8,6 +8,9 @@ public sealed partial class RaftCore
     private readonly SortedDictionary<ReplicaId, bool> _votes = [];
     private readonly Func<ReplicaId, bool?> _voteOf;
     private ReplicaId _transferee;
+    private ReplicaId _pinnedTransferee;
+    private ReplicaId _successor; // The target of the transfer that has ended the previous term.
+    private bool _isPinned;
 
     /// <summary>While true, it starts no election except a forced one. It still votes and follows.</summary>
     public bool IsHeldBack { get; set; }
@@ -26,6 +29,22 @@ public sealed partial class RaftCore
         }
     }
 
+    /// <summary>True if this replica leads by <see cref="PinLeadership"/>, and has followed no leader since.</summary>
+    public bool IsPinned => _isPinned && _role == Role.Leader;
+
+    /// <summary>The leader, or the target of a transfer for the first timeout of its election, or none.</summary>
+    public ReplicaId ExpectedLeader =>
+        _leader.IsNone && _electionElapsed < _options.ElectionTicks ? _successor : _leader;
+
+    /// <summary>As <see cref="TransferLeadership"/> on a leader, and marks the new leadership for the host.</summary>
+    /// <param name="to">A voter, which may be the leader itself.</param>
+    public void PinLeadership(ReplicaId to)
+    {
+        _isPinned |= to == _id;
+        _pinnedTransferee = to;
+        BeginTransfer(to);
+    }
+
     /// <summary>Hands leadership to another voter; given up after an election timeout. On a follower, asks the leader to.</summary>
     /// <param name="to">A voter. Anybody else, and the leader itself, is ignored.</param>
     public void TransferLeadership(ReplicaId to)
@@ -36,6 +55,12 @@ public sealed partial class RaftCore
             return;
         }
 
+        if (_transferee.IsNone) { _pinnedTransferee = ReplicaId.None; }
+        BeginTransfer(to);
+    }
+
+    private void BeginTransfer(ReplicaId to)
+    {
         if (to == _id || to == _transferee || !_membership.IsVoter(to) || Peer(to) is not { } peer) { return; }
         _transferee = to;
         _electionElapsed = 0; // The transfer gets one election timeout.
@@ -92,11 +117,12 @@ public sealed partial class RaftCore
     }
 
     /// <summary>TimeoutNow: the leader wants us to take over, so no pre-vote, and no vote is withheld for its sake (thesis, 3.10).</summary>
-    private void CampaignForTransfer()
+    private void CampaignForTransfer(bool pins)
     {
         if (!MayCampaign) { return; }
         Probes.TransferCampaign.Hit();
         BecomeCandidate(isTransfer: true);
+        (_isPinned, _successor) = (pins, _id);
     }
 
     /// <summary>Votes, or says that it would. Learners vote too: they may be voters by now without knowing it.</summary>
@@ -233,6 +259,9 @@ public sealed partial class RaftCore
 
     private void FinishTransferIfCaughtUp(Progress peer)
     {
-        if (peer.Id == _transferee && peer.Match == _log.LastIndex) { Send(new TimeoutNow(HeaderTo(peer.Id))); }
+        if (peer.Id == _transferee && peer.Match == _log.LastIndex)
+        {
+            Send(new TimeoutNow(HeaderTo(peer.Id)) { Pins = peer.Id == _pinnedTransferee });
+        }
     }
 }

@@ -156,7 +156,10 @@ public sealed partial class RaftCore
         bool announcesTerm = message is not (RequestVote { IsPreVote: true } or RequestVoteReply { IsPreVote: true, Granted: true });
         if (message.Term > _term && announcesTerm)
         {
+            ReplicaId successor =
+                message is RequestVote { IsTransfer: true } && !_leader.IsNone ? message.From : _transferee;
             BecomeFollower(message.Term, message.IsFromLeader ? message.From : ReplicaId.None);
+            _successor = successor;
         }
 
         if (message.IsFromLeader) { AcknowledgeLeader(message); }
@@ -166,7 +169,7 @@ public sealed partial class RaftCore
             case AppendEntries append: FollowAppend(append); break;
             case Heartbeat heartbeat: FollowHeartbeat(heartbeat); break;
             case InstallSnapshot install: FollowSnapshot(install.Header, install.Snapshot); break;
-            case TimeoutNow: CampaignForTransfer(); break;
+            case TimeoutNow now: CampaignForTransfer(now.Pins); break;
             case ReadIndexReply reply: _reads.Answered(new ReadState(reply.Context, reply.Index)); break;
             case RequestVoteReply reply: CountVote(reply); break;
             case AppendEntriesReply or HoldsUncounted or HeartbeatReply or TransferRequest or ReadIndexRequest when _role != Role.Leader: break;
@@ -262,6 +265,7 @@ public sealed partial class RaftCore
         Invariant.Holds(_leader.IsNone || _leader == message.From, $"{message.From} and {_leader} lead term {_term}");
         if (_role != Role.Follower) { BecomeFollower(_term, message.From); }
         _leader = message.From;
+        (_isPinned, _successor) = (false, ReplicaId.None);
         _electionElapsed = 0;
     }
 
@@ -291,6 +295,7 @@ public sealed partial class RaftCore
         _forced = null;
         _peers = [];
         _transferee = ReplicaId.None;
+        _successor = ReplicaId.None;
         _pendingMembership = LogIndex.Zero;
         _uncommittedBytes = 0;
         _reads.Drop(_id);

@@ -415,7 +415,7 @@ public readonly record struct CheckCounts(long Rounds, long Mismatches, long Und
 /// <summary>A shard as this node sees it.</summary>
 /// <remarks>
 /// DiskBytes is what its data takes: its tables, what only the node's log holds until the next flush, and the files of
-/// a volume.
+/// a volume. During the election of a transfer, Leader is already its target; only Role shows that a replica leads.
 /// </remarks>
 public sealed record ShardStatus(
     ShardId Shard, ReplicaId Replica, Role Role, Term Term, ReplicaId Leader, NodeId LeaderNode, LogIndex Commit,

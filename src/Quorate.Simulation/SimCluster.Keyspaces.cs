@@ -196,6 +196,7 @@ public sealed partial class SimCluster : ISimState
         if (map.Placements?.All.Any(static shard => !shard.Wanted.SequenceEqual(shard.Members)) == true) { return false; }
         if (map.Keyspaces.All.Any(static one => one.Splitting is not null || one.WantedShards > 0)) { return false; }
         if (Options.PlacesCopies && (leader.Placements() is not { Plan: { Steps.IsEmpty: true, Leaders.IsEmpty: true } } || !HasVoters(leader.StatusOf(Keeper)!))) { return false; }
+        if (Options.PlacesCopies && !LeaderInvariant.IsPlanFinal(this, leader.Placements()!)) { return false; }
         ShardId[] placed = [.. map.Keyspaces.Shards, .. map.Places(ShardId.First) ? [ShardId.First] : Array.Empty<ShardId>()];
         Dictionary<ShardId, NodeId[]> wanted = placed.ToDictionary(static shard => shard, shard => (NodeId[])[.. map.WantedOf(shard).Select(static placement => placement.Node).Order()]);
         foreach (SimNode node in Nodes.Where(node => map.Members.Any(member => member.Node == node.Id) && !node.IsLost))

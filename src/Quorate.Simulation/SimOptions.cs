@@ -141,6 +141,9 @@ public sealed record SimOptions
     /// <summary>Whether the cluster places copies by itself, in zones of nodes that are told apart by weight. Default: false.</summary>
     public bool PlacesCopies { get; init; }
 
+    /// <summary>See <see cref="PlacementLimits.SpreadsLeaders"/>. Default: false, as in the recorded seeds.</summary>
+    public bool SpreadsLeaders { get; init; }
+
     /// <summary>See <see cref="NodeConfig.StartWaitTicks"/>. Default: 0.</summary>
     public long StartWaitTicks { get; init; }
 
@@ -286,6 +289,7 @@ public sealed record SimOptions
                 PlanTicks = 20,
                 LoadTicks = Math.Max(LoadTicks, 2 * Joining), // Each tells all others.
                 RestTicks = 200,
+                Limits = new() { SpreadsLeaders = SpreadsLeaders },
             },
             Raft = Raft,
             Wal = Wal,

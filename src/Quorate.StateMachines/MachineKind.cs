@@ -43,6 +43,9 @@ public sealed record MachineKind(int Id, string Name, int Level, Func<ShardId, M
     /// <summary>Why a keyspace has only one shard, if the kind has no <see cref="Slots"/>.</summary>
     public string WhyOneGroup { get; init; } = "their keys have no hash slots";
 
+    /// <summary>What an operator can move to another keyspace if one has grown too much, in the plural.</summary>
+    public string Contents { get; init; } = "keys";
+
     /// <summary>The kind of its volumes, an <see cref="IVolumeMachine"/>. Default: null, it has no volumes.</summary>
     public MachineKind? Volumes { get; init; }
 

@@ -92,7 +92,7 @@ public class EtcdMemberTests
         Assert.Equal("FailedPrecondition: etcdserver: bad leader transferee", await door.ErrorOf(Rpcs.MoveLeader, new MoveLeaderRequest { TargetID = 3 }));
         Assert.Equal("FailedPrecondition: etcdserver: bad leader transferee", await door.ErrorOf(Rpcs.MoveLeader, new MoveLeaderRequest { TargetID = 4 }));
         await door.Call(Rpcs.MoveLeader, new MoveLeaderRequest { TargetID = Self });
-        Assert.Equal(NodeId.None, door.Node.HandedTo);
+        Assert.Equal(new NodeId(Self), door.Node.HandedTo);
         Assert.Equal("200 {}", await door.Post("/v3/maintenance/transfer-leadership", "{\"targetID\":\"2\"}"));
         Assert.Equal(new NodeId(2), door.Node.HandedTo);
         door.Node.HasLeader = false;

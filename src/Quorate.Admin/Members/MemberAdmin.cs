@@ -121,7 +121,8 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
             return RpcErrors.BadLeaderTransferee;
         }
 
-        return to == _node.Node || await _node.HandOverAsync(_shard, to).ConfigureAwait(false)
+        // A transfer to the leader itself pins it.
+        return await _node.HandOverAsync(_shard, to).ConfigureAwait(false)
             ? RpcResult.Of(new MoveLeaderResponse())
             : RpcErrors.LeaderTransferTimedOut;
     }

@@ -24,6 +24,7 @@ internal static class PlacementAnswer
             Check = SafetyVerdict.WordOf(finding.Check),
             Level = SafetyVerdict.WordOf(finding.Level),
             Text = finding.Text,
+            Command = finding.Command,
             IsHealing = finding.IsHealing,
             Receivers = { finding.Receivers.Select(static member => member.Value) },
         }));

@@ -47,7 +47,10 @@ internal static class SafetyQuestion
         answer.Replicas.DistinctBy(static one => one.Shard).ToDictionary(
             static one => new ShardId(one.Shard),
             static one => new ReplicaFacts(
-                one.LastIndex, one.Commit, one.HasLeader, one.HasLag ? Seconds(one.Lag) : null)))
+                one.LastIndex, one.Commit, one.HasLeader, one.HasLag ? Seconds(one.Lag) : null)
+            {
+                RefusesSplit = one.RefusesSplit,
+            }))
     {
         StandbyLag = answer.HasStandbyLag ? Seconds(answer.StandbyLag) : double.PositiveInfinity,
         Disconnected = [.. answer.Disconnected.Select(static id => new NodeId(id))],
@@ -57,6 +60,30 @@ internal static class SafetyQuestion
     private static double Seconds(long lag) => lag < 0 ? double.PositiveInfinity : lag / 1000.0;
 
     private static long Milliseconds(double lag) => double.IsFinite(lag) ? (long)(Math.Max(0, lag) * 1000) : -1;
+
+    // It reads few shards, so that idle ones keep their files closed.
+    private static async Task<HashSet<ShardId>> FindUnsplittableAsync(MemberServices self)
+    {
+        (INodeClient node, HashSet<ShardId> found) = (self.Node, []);
+        PlacementReport? report = await node.PlacementsAsync().ConfigureAwait(false);
+        if (report?.Nodes.FirstOrDefault(one => one.Node == node.Node)?.Load is not { } load) { return found; }
+        foreach (HeldShard held in load.Shards.Where(held => GrowthLimits.MayName(held, load)))
+        {
+            if (node.Keyspaces.Find(held.Shard) is not { } keyspace) { continue; }
+            if (self.Kinds.Catalog.Find(keyspace.Machine)?.Slots is not { } slots) { continue; }
+            using IReadView? view = (await node.ReadAsync(held.Shard, ReadLevel.Local).ConfigureAwait(false)).View;
+            try
+            {
+                if (view is not null && !slots.MaySplit(view)) { found.Add(held.Shard); }
+            }
+            catch (IOException)
+            {
+                // The other replicas report it.
+            }
+        }
+
+        return found;
+    }
 
     private static async Task<MemberSafety> DescribeAsync(MemberServices self)
     {
@@ -69,6 +96,7 @@ internal static class SafetyQuestion
         };
         ILookup<ShardId, double> lags = self.Doors.OfType<ISafetySource>().SelectMany(static door => door.Lags())
             .ToLookup(static one => one.Shard, static one => one.Seconds);
+        HashSet<ShardId> unsplittable = await FindUnsplittableAsync(self).ConfigureAwait(false);
         foreach (ShardId shard in node.Keyspaces.Shards.Prepend(ShardId.First).Where(node.Shows))
         {
             if (node.StatusOf(shard) is not { } status) { continue; }
@@ -78,6 +106,7 @@ internal static class SafetyQuestion
                 LastIndex = status.LastIndex.Value,
                 Commit = status.Commit.Value,
                 HasLeader = !status.Leader.IsNone,
+                RefusesSplit = unsplittable.Contains(shard),
             };
             if (lags.Contains(shard)) { replica.Lag = Milliseconds(lags[shard].Max()); }
             answer.Replicas.Add(replica);

@@ -33,6 +33,7 @@ internal sealed class SafetySurvey(MemberServices self)
         return new((report with { Nodes = [.. members] }).Current())
         {
             Names = MemberNames.Of(_node).Records.ToDictionary(static one => one.Key, static one => one.Value.Name),
+            Kinds = self.Kinds.Catalog,
             IsHeldBack = _node.HoldReason is not null,
             Now = _node.AgreedTime.ToUnixTimeMilliseconds(),
             MaxLag = SafetyFacts.MaxLagFor(self.ElectionTimeout),

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Replication;
+using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Doors.Safety;
@@ -28,7 +29,11 @@ internal sealed record HeldChunks(
 /// <param name="Commit">The last entry that it knows to be committed.</param>
 /// <param name="HasLeader">True if it knows a leader.</param>
 /// <param name="Lag">See <see cref="ISafetySource.Lags"/>; null if its door reports none.</param>
-internal readonly record struct ReplicaFacts(ulong LastIndex, ulong Commit, bool HasLeader, double? Lag = null);
+internal readonly record struct ReplicaFacts(ulong LastIndex, ulong Commit, bool HasLeader, double? Lag = null)
+{
+    /// <summary>True if its state forbids a split. Members report this only for a large or busy shard.</summary>
+    public bool RefusesSplit { get; init; }
+}
 
 /// <summary>What a member reports about itself. Lags are in seconds, and infinite if they are unknown.</summary>
 /// <param name="Replicas">Its replicas that have data.</param>
@@ -49,6 +54,8 @@ internal sealed record MemberReport(IReadOnlyDictionary<ShardId, ReplicaFacts> R
 internal sealed record SafetyFacts(PlacementReport Placement)
 {
     public IReadOnlyDictionary<NodeId, string> Names { get; init; } = ImmutableDictionary<NodeId, string>.Empty;
+
+    public Catalog Kinds { get; init; } = Catalog.Base;
 
     /// <summary>The reports of the members that have answered; null if their releases cannot be asked.</summary>
     public IReadOnlyDictionary<NodeId, MemberReport>? Reports { get; init; }

@@ -10,9 +10,6 @@ internal static class SafetyModel
     /// <summary>The log entries that a replica may lack and still count. It is etcd's bound.</summary>
     public const ulong MaxEntriesBehind = 5000;
 
-    // Four times the size at which a shard that can split does so by default.
-    private const long LargeShardBytes = 8L << 30;
-
     // A backup of a schedule with a short interval may take longer than that interval.
     private const long MinBackupAge = 60_000;
 
@@ -31,6 +28,7 @@ internal static class SafetyModel
         StandbySafety.Judge(facts, draft);
         JudgeSpace(facts, draft);
         JudgeBackups(facts.Backups, facts.Now, draft);
+        new GrowthLimits(facts, draft).Judge();
         return draft.Finish();
     }
 
@@ -96,16 +94,6 @@ internal static class SafetyModel
                     SafetyCheck.Space, SafetyLevel.Warning,
                     $"the disk of member {name} is {used:0} % full; add space or delete data");
             }
-        }
-
-        foreach ((ShardId shard, (_, long bytes)) in facts.Placement.Held())
-        {
-            ShardRole role = facts.Placement.Keyspaces.RoleOf(shard);
-            if (bytes <= LargeShardBytes || role.HasSlots || role.KeepsFiles) { continue; }
-            draft.Add(shard, 1, "shard", new(
-                SafetyCheck.Space, SafetyLevel.Warning,
-                $"# cannot split and grew beyond {LargeShardBytes >> 30} GiB, so a repair takes long; put new data "
-                + "into another keyspace"));
         }
     }
 

@@ -6,6 +6,7 @@ namespace Quorate.Doors.Safety;
 /// <summary>How serious a finding is. The numbers are the values of a metric.</summary>
 internal enum SafetyLevel
 {
+    /// <summary>Nothing is wrong. A finding of this level is a note, which raises no alert.</summary>
     Ok = 0,
 
     /// <summary>No redundancy is missing, but the operator should act.</summary>
@@ -28,6 +29,7 @@ internal enum SafetyCheck
     Standby,
     Space,
     Backups,
+    Growth,
 }
 
 /// <summary>One thing that is wrong.</summary>
@@ -41,6 +43,9 @@ internal sealed record SafetyFinding(SafetyCheck Check, SafetyLevel Level, strin
 
     /// <summary>The running members that have yet to receive the data.</summary>
     public ImmutableArray<NodeId> Receivers { get; init; } = [];
+
+    /// <summary>The command that lifts a limit of growth, as the text names it; empty if there is none.</summary>
+    public string Command { get; init; } = "";
 }
 
 /// <summary>Whether the data is safe, and what may fail next.</summary>
@@ -59,7 +64,7 @@ internal sealed record SafetyVerdict(
     public bool IsSafe => Findings.All(static finding => finding.Level < SafetyLevel.Degraded);
 
     /// <summary>The name of a level or a check in metrics and in JSON.</summary>
-    public static string WordOf(Enum value) => value.ToString().ToLowerInvariant();
+    public static string WordOf(Enum value) => value is SafetyLevel.Ok ? "note" : value.ToString().ToLowerInvariant();
 
     public SafetyLevel LevelOf(SafetyCheck check) => ReferenceEquals(this, Unknown)
         ? SafetyLevel.Degraded

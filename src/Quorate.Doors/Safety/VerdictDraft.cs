@@ -22,6 +22,8 @@ internal sealed class VerdictDraft(SafetyFacts facts)
         return string.Join(", ", all.Take(MaxNamed)) + (all.Length > MaxNamed ? " and others" : "");
     }
 
+    public void Add(SafetyFinding finding) => _findings.Add(finding);
+
     public void Add(SafetyCheck check, SafetyLevel level, string text, bool isHealing = false) =>
         _findings.Add(new(check, level, text) { IsHealing = isHealing });
 

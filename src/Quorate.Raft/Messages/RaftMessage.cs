@@ -110,6 +110,9 @@ public sealed record InstallSnapshot(MessageHeader Header, SnapshotMeta Snapshot
 /// <param name="Header">Shard, sender, receiver, and the leader's term.</param>
 public sealed record TimeoutNow(MessageHeader Header) : RaftMessage(Header)
 {
+    /// <summary>See <see cref="RaftCore.IsPinned"/>.</summary>
+    public bool Pins { get; init; }
+
     /// <inheritdoc/>
     public override bool IsFromLeader => true;
 }

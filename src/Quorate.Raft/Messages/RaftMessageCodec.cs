@@ -30,6 +30,7 @@ public static class RaftMessageCodec
         Recall = 12,
         RecallReply = 13,
         HoldsUncounted = 14,
+        PinningTimeoutNow = 15,
     }
 
     /// <summary>Writes a message. It says itself where it ends, so several may follow each other.</summary>
@@ -76,7 +77,7 @@ public static class RaftMessageCodec
                 MembershipCodec.Encode(install.Snapshot.Membership, writer);
                 break;
             case TimeoutNow now:
-                Start(Kind.TimeoutNow, now, writer);
+                Start(now.Pins ? Kind.PinningTimeoutNow : Kind.TimeoutNow, now, writer);
                 break;
             case TransferRequest request:
                 Start(Kind.TransferRequest, request, writer);
@@ -131,6 +132,7 @@ public static class RaftMessageCodec
             Kind.RequestVoteReply => new RequestVoteReply(header, reader.Bool(), reader.Bool(), ReadPosition(ref reader)),
             Kind.InstallSnapshot => DecodeSnapshot(header, ref reader),
             Kind.TimeoutNow => new TimeoutNow(header),
+            Kind.PinningTimeoutNow => new TimeoutNow(header) { Pins = true },
             Kind.TransferRequest => new TransferRequest(header, new ReplicaId(reader.VarUInt())),
             Kind.ReadIndexRequest => new ReadIndexRequest(header, reader.VarUInt()),
             Kind.ReadIndexReply => new ReadIndexReply(header, reader.VarUInt(), ReadIndex(ref reader)),

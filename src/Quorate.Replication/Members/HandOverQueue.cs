@@ -4,20 +4,31 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>The requests that wait for another member to take over the leadership.</summary>
-internal sealed class HandOverQueue(Replica replica)
+internal sealed class HandOverQueue(ShardLoop loop, Replica replica, RaftCore raft)
 {
     // Invariant: a request is completed exactly when it leaves this list. The replica stays awake while one is listed.
     private readonly List<HandOverRequest> _waiting = [];
+    private (ReplicaId To, long Tick)? _offer;
 
     /// <summary>True if no request waits.</summary>
-    public bool IsIdle => _waiting.Count == 0;
+    public bool IsIdle => _waiting.Count == 0 && _offer is null;
+
+    /// <summary>True if this replica leads because an operator has chosen it.</summary>
+    public bool IsPinned => raft.IsPinned;
+
+    /// <summary>Transfers the leadership for the planner, if the target proves that it can take over at once.</summary>
+    public void Offer(NodeId to)
+    {
+        _offer = (replica.Members.ReplicaOn(to), replica.Now);
+        replica.MarkDirty();
+    }
 
     /// <summary>Transfers the leadership, and completes the request once its target leads or its time is up.</summary>
     public void Add(HandOverRequest request)
     {
         ReplicaId target = replica.Members.ReplicaOn(request.To);
         bool canTransfer = replica.Role == Role.Leader && replica.Membership.IsVoter(target);
-        if (!canTransfer)
+        if (!canTransfer || (target == replica.Id && !raft.Status.Transferee.IsNone))
         {
             request.Complete(isDone: false);
             return;
@@ -26,12 +37,15 @@ internal sealed class HandOverQueue(Replica replica)
         // Raft gives the target one election timeout. The second one is for the news to reach this replica.
         request.DeadlineTick = replica.Now + (2 * replica.Config.Raft.ElectionTicks);
         _waiting.Add(request);
-        replica.TransferLeadership(target);
+        if (loop.Config.Placement?.SpreadsLeadersAt(loop.Level) == true) { raft.PinLeadership(target); }
+        else { raft.TransferLeadership(target); }
+        replica.MarkDirty();
     }
 
     /// <summary>Completes the requests that have succeeded or timed out.</summary>
     public void Tick()
     {
+        if (_offer is { } offer) { TickOffer(offer.To, offer.Tick); }
         for (int i = _waiting.Count - 1; i >= 0; i--)
         {
             if (replica.PlaceOf(replica.Leader) == _waiting[i].To) { CompleteAt(i, isDone: true); }
@@ -44,7 +58,27 @@ internal sealed class HandOverQueue(Replica replica)
     {
         foreach (HandOverRequest request in _waiting) { request.Complete(isDone: false); }
         _waiting.Clear();
+        _offer = null;
     }
+
+    // Writes wait during a transfer, so it begins only when the target has answered after the offer.
+    private void TickOffer(ReplicaId to, long since)
+    {
+        if (!replica.HoldsLeadership || IsPinned || replica.Now - since > replica.Config.Raft.ElectionTicks)
+        {
+            _offer = null;
+        }
+        else if (replica.Peers.HasHeardAfter(to, since) && replica.Peers.IsCaughtUp(to) && !IsBusy())
+        {
+            _offer = null;
+            loop.Report(replica.Shard, "leader-moves", $"to={replica.PlaceOf(to).Value:x}");
+            replica.TransferLeadership(to);
+        }
+    }
+
+    // A new leader would begin a snapshot again.
+    private bool IsBusy() => !raft.Status.Transferee.IsNone || replica.Splits.PinsMembers
+        || raft.Status.Followers.Any(one => one.State == ProgressState.Snapshot && replica.Peers.Hears(one.Id));
 
     private void CompleteAt(int index, bool isDone)
     {

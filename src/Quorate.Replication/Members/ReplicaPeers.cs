@@ -7,7 +7,7 @@ namespace Quorate.Replication;
 /// <summary>Which other replicas of its group a replica hears, and how much of a leader's log they hold.</summary>
 internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raft)
 {
-    private const int MaxMissingEntries = 256; // Under load, some entries are always in flight.
+    public const int MaxMissingEntries = 256; // Under load, some entries are always in flight.
 
     // When each replica was last heard. Invariant: it is read only while this replica is awake, because a sleeping
     // group exchanges no messages.
@@ -48,6 +48,9 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
     public bool Hears(ReplicaId other) => replica.IsAsleep
         ? HearsNodeOf(other)
         : _heardTick.TryGetValue(other, out long heard) && loop.Now - heard <= loop.Config.Raft.ElectionTicks;
+
+    /// <summary>True if a message of a replica has arrived after this tick.</summary>
+    public bool HasHeardAfter(ReplicaId other, long tick) => _heardTick.GetValueOrDefault(other) > tick;
 
     /// <summary>True if this node hears the node of a replica, in any group.</summary>
     public bool HearsNodeOf(ReplicaId other) => loop.Hearing.Hears(replica.PlaceOf(other));

@@ -78,7 +78,7 @@ public sealed partial class NodeCore
             Version = new(table.All.Select(static shard => shard.WantedAt.Value).DefaultIfEmpty().Max()),
             MovedBytes = Loops.Sum(static loop => loop.MovedBytes),
             AutomaticSplits = Runner.Splits,
-            Limits = Config.Placement!.Limits,
+            Limits = Runner.Limits,
             Asleep = Sleepers,
         };
     }

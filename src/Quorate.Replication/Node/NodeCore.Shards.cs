@@ -33,13 +33,13 @@ public sealed partial class NodeCore
     public void TransferLeadership(ShardId shard, ReplicaId to) =>
         SendTo(shard, replica => replica.TransferLeadership(to));
 
-    /// <summary>As <see cref="TransferLeadership"/>, with an answer.</summary>
+    /// <summary>As <see cref="TransferLeadership"/>, for an operator: it answers, and pins the leader.</summary>
     public void HandOver(HandOverRequest request)
     {
         ShardLoop loop = LoopOf(request.Shard) ?? SystemLoop;
         loop.Send(() =>
         {
-            if (loop.Find(request.Shard) is { } replica && !loop.View.IsStopping) { replica.HandOver(request); }
+            if (loop.Find(request.Shard) is { } replica && !loop.View.IsStopping) { replica.HandOvers.Add(request); }
             else { request.Complete(false); }
         });
     }

@@ -9,6 +9,9 @@ namespace Quorate.Replication;
 /// <param name="IsLeader">It leads its group.</param>
 public readonly record struct HeldShard(ShardId Shard, long Bytes, bool IsLeader)
 {
+    private const int MaxUnheard = 7;
+    private const int RateUnit = 4096;
+
     /// <summary>Bytes a second that are written to it, as told by <see cref="WritePaces"/>.</summary>
     public long WritePace { get; init; }
 
@@ -17,6 +20,30 @@ public readonly record struct HeldShard(ShardId Shard, long Bytes, bool IsLeader
 
     /// <summary>The content of a volume; null for any other shard, and for a replica without a state.</summary>
     public VolumeSize? Volume { get; init; }
+
+    /// <summary>True if it leads because an operator has chosen it.</summary>
+    public bool IsPinned { get; init; }
+
+    /// <summary>True if it should not take over: it lags, is damaged, or its member has just started.</summary>
+    public bool IsUnready { get; init; }
+
+    /// <summary>The members of its shard that its member does not hear, up to 7.</summary>
+    public int Unheard { get; init => field = Math.Min(value, MaxUnheard); }
+
+    /// <summary>The bytes per second that were written to it in about the last half minute.</summary>
+    public long RecentRate { get; init; }
+
+    // From the lowest bit: leader | pinned | unready | unheard, 3 bits | rate in 4 KiB. Earlier releases know 0 and 1.
+    internal ulong State => (IsLeader ? 1UL : 0) | (IsPinned ? 2UL : 0) | (IsUnready ? 4UL : 0)
+        | ((ulong)(uint)Unheard << 3) | ((ulong)(RecentRate / RateUnit) << 6);
+
+    internal static HeldShard Of(ShardId shard, long bytes, ulong state) => new(shard, bytes, (state & 1) != 0)
+    {
+        IsPinned = (state & 2) != 0,
+        IsUnready = (state & 4) != 0,
+        Unheard = (int)((state >> 3) & MaxUnheard),
+        RecentRate = Math.Min((long)(state >> 6), WritePaces.Most / RateUnit) * RateUnit,
+    };
 }
 
 /// <summary>A copy that a node is sending to a member that has none.</summary>
@@ -29,7 +56,8 @@ public readonly record struct SentCopy(ShardId Shard, NodeId To, long Bytes, lon
 
 /// <summary>
 /// What a node tells all others of itself every few seconds, for whoever plans. No state: who starts anew hears it again. Layout: total varuint | free varuint | pressure varuint |
-/// n varuint, n x (shard varuint | bytes varuint | leader u8). Unless all of that is nothing, there follow: n x write pace varuint | m varuint, m x (shard varuint | to u64 |
+/// n varuint, n x (shard varuint | bytes varuint | state varuint). Unless all of that is nothing, there follow:
+/// n x write pace varuint | m varuint, m x (shard varuint | to u64 |
 /// bytes varuint | total varuint | milliseconds varuint). Members know that from <see cref="FeatureLevel.ManyKeyspaces"/> on.
 /// If the node has volumes, there follow n x (volume u8, and if it is 1: content bytes varuint | chunks varuint).
 /// If it proposes splits, that part is there too, and there follow m varuint, m x <see cref="SplitProposal"/>. Members
@@ -63,7 +91,7 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
         {
             writer.VarUInt(held.Shard.Value);
             writer.VarUInt((ulong)held.Bytes);
-            writer.Bool(held.IsLeader);
+            writer.VarUInt(held.State);
         }
 
         bool hasDead = Shards.Any(static held => held.DeadBytes > 0);
@@ -102,7 +130,11 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
         var reader = new ByteReader(bytes);
         (ulong total, ulong free, int pressure) = (reader.VarUInt(), reader.VarUInt(), reader.Count(int.MaxValue));
         var shards = new HeldShard[reader.Count(reader.Remaining / LeastBytes)];
-        for (int i = 0; i < shards.Length; i++) { shards[i] = new(new(reader.VarUInt()), (long)reader.VarUInt(), reader.Bool()); }
+        for (int i = 0; i < shards.Length; i++)
+        {
+            shards[i] = HeldShard.Of(new(reader.VarUInt()), (long)reader.VarUInt(), reader.VarUInt());
+        }
+
         SentCopy[] sent = [];
         if (reader.Remaining > 0)
         {
@@ -218,4 +250,7 @@ public sealed record PlacementLimits
 
     /// <summary>Seconds whose writes a copy counts beside its data: who holds little that is written all the time is as busy as who holds much. Default: 600.</summary>
     public long SecondsOfWrites { get; init; } = 600;
+
+    /// <summary>False for the rule of release 4, which moves only leaders of shards with a factor.</summary>
+    public bool SpreadsLeaders { get; init; } = true;
 }

@@ -37,8 +37,11 @@ public sealed record PlacementConfig
     public int LoadTicks { get; init; } = 500;
 
     /// <summary>Ticks for which a shard keeps a leader that a plan has given it. Default: 6,000, a minute.</summary>
+    /// <remarks>A third of it is enough if leaders spread, because each round then waits for new reports.</remarks>
     public int RestTicks { get; init; } = 6_000;
 
     /// <summary>What plans keep to.</summary>
     public PlacementLimits Limits { get; init; } = new();
+
+    internal bool SpreadsLeadersAt(int level) => Limits.SpreadsLeaders && level >= Core.FeatureLevel.FifthRelease;
 }

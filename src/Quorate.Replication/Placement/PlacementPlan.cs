@@ -40,7 +40,12 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         SpreadOverZones(draft);
         RelieveDisks(draft, limits);
         Balance(draft, limits);
-        return new(draft.Steps, Lead(draft, resting), isOutage);
+        if (!limits.SpreadsLeaders) { return new(draft.Steps, Lead(draft, resting), isOutage); }
+        var spread =
+            new LeaderSpread(new(table, nodes) { Limits = limits, Keyspaces = keyspaces ?? KeyspaceList.Empty });
+        IEnumerable<ShardPlacements> calm =
+            draft.Shards.Where(one => draft.IsSettled(one) && !resting.Contains(one.Shard));
+        return new(draft.Steps, spread.Plan(calm), isOutage);
     }
 
     // Over a third of the members, or all of a second zone: that is a network or a power supply, and copying would make it worse.
@@ -122,6 +127,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
                 .ThenBy(holder => draft.HasLabel(holder, shard))
                 .ThenBy(holder => ZonesFor(draft, shard, holder)
                     .Excess([.. holders.Where(other => other != holder)], shard.Copies))
+                .ThenBy(holder => draft.IsPinned(holder, shard))
                 .ThenByDescending(holder => shares[shard.Label].GetValueOrDefault(holder).Above)
                 .ThenBy(holder => PlanDraft.Chance(shard.Shard, holder)).First();
             if (draft.TryAdd(PlacementReason.Surplus, shard, NodeId.None, dropped))
@@ -182,6 +188,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
             (int Excess, NodeId From, NodeId To) best = holders.Select(holder => (Holder: holder, Receiver: draft.Receiver(shard, holder))).Where(static pair => pair.Receiver != NodeId.None)
                 .Select(pair => (zones.Excess([.. holders.Where(other => other != pair.Holder), pair.Receiver], shard.Copies), pair.Holder, pair.Receiver))
                 .OrderBy(static move => move.Item1)
+                .ThenBy(move => draft.IsPinned(move.Holder, shard))
                 .ThenByDescending(move => shares[shard.Label].GetValueOrDefault(move.Holder).Above)
                 .ThenBy(static move => move.Holder).FirstOrDefault((excess, NodeId.None, NodeId.None));
             if (best.Excess < excess) { draft.TryAdd(PlacementReason.Zones, shard, best.To, best.From); }
@@ -242,6 +249,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
                 foreach (ShardPlacements shard in movable.Where(shard => shard.On(from) is not null && 2 * draft.UnitsOf(shard) < gap && draft.UnitsOf(shard) <= -shares[to].Above && draft.MayGet(to, shard))
                     .OrderByDescending(draft.UnitsOf).ThenByDescending(shard => PlanDraft.Chance(shard.Shard, to))) // The fewest moves.
                 {
+                    if (draft.IsPinned(from, shard)) { continue; }
                     if (IsAsSpread(draft, shard, from, to) && draft.TryAdd(PlacementReason.Balance, shard, to, from)) { return true; }
                 }
             }
@@ -260,7 +268,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
             <= zones.Excess(holders, shard.Copies);
     }
 
-    // Each member is to lead its part, by weight, of the shards that it holds. Of what all members hold an operator may have chosen the leader.
+    // The rule until all members report pins. It leaves shards on all members alone, where operators choose leaders.
     private static ImmutableArray<LeaderStep> Lead(PlanDraft draft, IReadOnlySet<ShardId> resting)
     {
         const int Whole = 1000; // A leadership.

@@ -142,6 +142,10 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// <summary>True if a shard's copies are spread over zones no worse once one of them has moved.</summary>
     public bool IsAsSpread(ShardPlacements shard, NodeId from, NodeId to) => PlacementPlan.IsAsSpread(new(Table, Nodes, Limits), shard, from, to);
 
+    /// <summary>The members that could lead a shard in place of its leader now.</summary>
+    public IEnumerable<NodeId> SuccessorsOf(ShardId shard) =>
+        Table.Find(shard) is { } placed ? new LeaderSpread(this).Successors(placed) : [];
+
     /// <summary>Where a new shard is to begin: the members that can get a copy, by the same rules as all others; fewer if there are not so many.</summary>
     public ImmutableArray<NodeId> PlacesFor(ShardId shard, int copies, string label = "")
     {

@@ -20,6 +20,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     private (PlacementTable Table, ulong State) _quiet = (PlacementTable.Empty, 0); // There was nothing to do.
     private long _toldTick;
     private long _leadingSince;
+    private long _nextTransfers; // The tick by which the reports show the outcome of the last transfers.
     private int _underWay;
     private bool _isDescribing;
     private bool _isReportingEncryption;
@@ -37,6 +38,11 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
     /// <summary>The automatic splits that this node has begun since it started.</summary>
     public (long BySize, long ByLoad) Splits { get; private set; }
+
+    /// <summary>The limits at the cluster's feature level.</summary>
+    public PlacementLimits Limits => config.Limits with { SpreadsLeaders = SpreadsLeaders };
+
+    private bool SpreadsLeaders => config.SpreadsLeadersAt(node.Level);
 
     private int SecondTicks => Math.Max(1, 1000 / node.Config.TickMilliseconds);
 
@@ -207,8 +213,16 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
             WritePace = tellsAll ? _paces.Of(replica.Shard, replica.AppliedBytes, node.Milliseconds) : 0,
             DeadBytes = node.Level >= FeatureLevel.FifthRelease ? now.DeadBytes : 0,
             Volume = replica.Volume?.Size,
+            IsPinned = SpreadsLeaders && replica.HandOvers.IsPinned,
+            IsUnready = SpreadsLeaders && !IsReadyToLead(replica, now),
+            Unheard = SpreadsLeaders ? now.Members.Count(member => !HasHeardLately(member.Node)) : 0,
+            RecentRate = SpreadsLeaders ? _paces.RecentOf(replica.Shard) : 0,
         };
     }
+
+    // A member that has just started may not have opened its ports, or may be about to crash again.
+    private bool IsReadyToLead(Replica replica, ShardStatus now) => node.Now >= 2L * config.LoadTicks
+        && replica.IsRefilled && now.Commit.Value <= now.Applied.Value + ReplicaPeers.MaxMissingEntries;
 
     private void Describe(PlacementTable table)
     {
@@ -264,7 +278,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         ulong state = StateOf(facts);
         if (_underWay > 0 || _quiet == (table, state) || facts.Any(static member => member is { IsHeard: true, Load: null })) { return; }
         foreach (ShardId rested in _resting.Where(shard => shard.Value <= node.Age).Select(static shard => shard.Key).ToArray()) { _resting.Remove(rested); }
-        PlacementPlan plan = PlacementPlan.Make(table, facts, config.Limits, Resting, node.Keyspaces);
+        PlacementPlan plan = PlacementPlan.Make(table, facts, Limits, Resting, node.Keyspaces);
         if (plan.IsOutage && !_isOutage)
         {
             node.ReportAlarming(
@@ -274,9 +288,10 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
         _isOutage = plan.IsOutage;
         foreach (PlacementStep step in plan.Steps) { Ask(keeper, step); }
-        foreach (LeaderStep step in plan.Leaders)
+        foreach (LeaderStep step in node.Now >= _nextTransfers ? plan.Leaders : [])
         {
-            _resting[step.Shard] = node.Age + config.RestTicks;
+            if (SpreadsLeaders) { _nextTransfers = node.Now + config.LoadTicks + node.Config.Raft.ElectionTicks; }
+            _resting[step.Shard] = node.Age + (SpreadsLeaders ? config.RestTicks / 3 : config.RestTicks);
             Suppose(step);
             if (step.From == node.Config.Node) { LeadElsewhere(step.Shard, step.To); }
             else { PeerFrame.AddLeadElsewhere(node.FrameTo(step.From), step.Shard, step.To); }
@@ -315,7 +330,11 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     /// <summary>Whoever plans wants another member to lead.</summary>
     public void LeadElsewhere(ShardId shard, NodeId to) => node.SendTo(
         shard,
-        replica => replica.TransferToBest(voter => replica.PlaceOf(voter) == to && replica.Peers.IsCaughtUp(voter)));
+        replica =>
+        {
+            if (config.SpreadsLeadersAt(replica.Loop.Level)) { replica.HandOvers.Offer(to); }
+            else { replica.TransferToBest(voter => replica.PlaceOf(voter) == to && replica.Peers.IsCaughtUp(voter)); }
+        });
 
     // Members tell only every few seconds what they lead. Until then it counts as done, or each plan would move some more.
     private void Suppose(LeaderStep step)
@@ -345,6 +364,12 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         {
             ulong told = (member.IsHeard ? 1UL : 0) | (member.IsLost ? 2UL : 0) | ((ulong)member.Mode << 2) | (member.Load is null ? 16UL : 0);
             state = unchecked((state * 31) + told);
+            if (!SpreadsLeaders || member.Load is not { } load) { continue; }
+            state = unchecked((state * 31) + (load.Pressure > config.Limits.MostPressure ? 1UL : 0));
+            foreach (HeldShard held in load.Shards)
+            {
+                state = unchecked((state * 67) + (held with { RecentRate = 0 }).State);
+            }
         }
 
         // Who lacks what all members hold gets it once its disk and its load allow that.

@@ -13,6 +13,7 @@ internal sealed class PlanDraft
     private readonly Dictionary<ShardId, long> _paces = [];
     private readonly HashSet<ShardId> _touched = [];
     private readonly HashSet<ShardId> _volumes = [];
+    private readonly HashSet<(NodeId, ShardId)> _pinned;
     private readonly Dictionary<string, ZoneRules> _labelZones = new(StringComparer.Ordinal);
     private readonly ImmutableArray<PlacementStep>.Builder _steps = ImmutableArray.CreateBuilder<PlacementStep>();
 
@@ -29,6 +30,13 @@ internal sealed class PlanDraft
             if (held.Volume is not null) { _volumes.Add(held.Shard); }
         }
 
+        _pinned =
+        [
+            .. from node in nodes
+               from held in node.Load?.Shards ?? []
+               where held.IsPinned && node.IsHeard
+               select (node.Node, held.Shard),
+        ];
         Shards = [.. table.All];
         foreach (ShardPlacements shard in Shards)
         {
@@ -91,6 +99,9 @@ internal sealed class PlanDraft
 
     /// <summary>True if a member has reported the shard as a volume.</summary>
     public bool IsVolume(ShardPlacements shard) => _volumes.Contains(shard.Shard);
+
+    /// <summary>True if an operator has chosen the member as the shard's leader.</summary>
+    public bool IsPinned(NodeId node, ShardPlacements shard) => _pinned.Contains((node, shard.Shard));
 
     /// <summary>Who is to hold the shard.</summary>
     public static NodeId[] HoldersOf(ShardPlacements shard) => [.. shard.Wanted.Where(static placement => placement.Part != ReplicaPart.None).Select(static placement => placement.Node)];

@@ -13,8 +13,13 @@ internal sealed class WritePaces
 
     private const long Least = 4096; // Less is as good as nothing.
     private const long SmoothedOver = 300; // Seconds.
+    private const long RecentMilliseconds = 20_000;
 
     private readonly Dictionary<ShardId, (long Written, long Milliseconds, long Pace, long Told)> _known = [];
+    private readonly Dictionary<ShardId, long> _recent = [];
+
+    /// <summary>The rate at the last count. It is not rounded, and follows the load within a minute.</summary>
+    public long RecentOf(ShardId shard) => _recent.GetValueOrDefault(shard);
 
     /// <summary>Takes a count, and tells the pace.</summary>
     /// <param name="shard">Of which shard.</param>
@@ -28,6 +33,8 @@ internal sealed class WritePaces
         {
             long now = (long)Int128.Min((Int128)Math.Max(0, written - before) * 1000 / passed, Most); // Less was written than before: it is another replica.
             pace += (long)((Int128)(now - pace) * passed / (passed + (SmoothedOver * 1000)));
+            long recent = RecentOf(shard);
+            _recent[shard] = recent + (long)((Int128)(now - recent) * passed / (passed + RecentMilliseconds));
         }
 
         // What stands at the border of two powers does not go to and fro.
@@ -40,6 +47,10 @@ internal sealed class WritePaces
     /// <summary>Forgets what is not here any more.</summary>
     public void Keep(IReadOnlySet<ShardId> shards)
     {
-        foreach (ShardId gone in _known.Keys.Where(shard => !shards.Contains(shard)).ToArray()) { _known.Remove(gone); }
+        foreach (ShardId gone in _known.Keys.Where(shard => !shards.Contains(shard)).ToArray())
+        {
+            _known.Remove(gone);
+            _recent.Remove(gone);
+        }
     }
 }

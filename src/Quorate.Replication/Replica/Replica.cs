@@ -44,7 +44,6 @@ internal sealed partial class Replica
     private readonly CommandSteps _steps;
     private readonly ReachWatch? _reach;
     private readonly EngineJobs _jobs;
-    private readonly HandOverQueue _handOvers;
     private readonly FirstShardWatch _firstShard;
     private readonly ReplicaQuarantine _quarantine;
     private StorageEngine _engine;
@@ -137,7 +136,7 @@ internal sealed partial class Replica
         _applier = new(this, _machine, _clock, _steps, _queue, _applied, _proposals, _replies, _restore);
         _reads = new(loop, this, _raft, _clock);
         _snapshots = new(loop, this, _raft, descriptor.Machine, _keys);
-        _handOvers = new(this);
+        HandOvers = new(_loop, this, _raft);
         _reach = _machine.WatchesMembers ? new(loop, this) : null;
         _firstShard = new(loop, this, _raft);
         Peers = new(loop, this, _raft);
@@ -272,7 +271,7 @@ internal sealed partial class Replica
     /// <summary>True if one of its parts needs every tick, and a visit after it.</summary>
     public bool HasWork => !(
         _admission.IsIdle && _proposals.IsIdle && _queue.IsIdle && _reads.IsIdle && _snapshots.IsIdle &&
-        _committed.Count == 0 && _handOvers.IsIdle && !_replies.HasHeld && !_clock.WantsEntry &&
+        _committed.Count == 0 && HandOvers.IsIdle && !_replies.HasHeld && !_clock.WantsEntry &&
         !_throttle.IsSlowed && _check.IsIdle && Damage is null && IsMended && !_jobs.IsPostponed);
 
     /// <summary>True if it needs no ticks at all, so that it may sleep.</summary>
@@ -339,8 +338,8 @@ internal sealed partial class Replica
     /// <inheritdoc cref="ReadQueue.Renew"/>
     public void Renew() => _reads.Renew();
 
-    /// <inheritdoc cref="HandOverQueue.Add"/>
-    public void HandOver(HandOverRequest request) => _handOvers.Add(request);
+    /// <summary>The transfers of leadership that operators and the planner have requested.</summary>
+    public HandOverQueue HandOvers { get; }
 
     /// <summary>Proposes an entry with the current feature level. An older build stops at that entry.</summary>
     public void TellLevel()
@@ -421,7 +420,7 @@ internal sealed partial class Replica
         _clock.Tick(isStopped: _admission.HasNoRoom || IsHalted, _raft.Commit);
         _throttle.Tick();
         TickRepair();
-        _handOvers.Tick();
+        HandOvers.Tick();
         _replies.Tick();
         _check.Tick();
         _cleanup.Tick();
@@ -624,7 +623,7 @@ internal sealed partial class Replica
         _admission.AdmitAllHeld();
         bool goesOn = IsTombstoned && !_loop.View.IsStopping && _loop.GoesOnElsewhere(Shard);
         _proposals.Close(goesOn);
-        _handOvers.Close();
+        HandOvers.Close();
         _reads.Close(goesOn ? RequestOutcome.NoShard : RequestOutcome.Stopping);
         _snapshots.Close();
         _check.EndHash();

@@ -20,6 +20,10 @@ internal sealed class ReplicaReports(
     public bool HasNews => _reported != (raft.Term, raft.Leader, raft.Role)
         || _progress != (raft.LastIndex, raft.DurableIndex, raft.Commit);
 
+    // Doors refuse some requests at once if there is no leader. During a transfer, those requests must wait instead.
+    private ReplicaId Leader =>
+        loop.Config.Placement is { Limits.SpreadsLeaders: true } ? raft.ExpectedLeader : raft.Leader;
+
     /// <summary>
     /// The replica's state. It is the same object until something changes, because a node asks often.
     /// </summary>
@@ -27,7 +31,7 @@ internal sealed class ReplicaReports(
     {
         StorageEngine engine = replica.Engine;
         var key = new StatusKey(
-            raft.Role, raft.Term, raft.Vote, raft.Leader, raft.Commit, raft.LogBytes, engine.Applied.Index,
+            raft.Role, raft.Term, raft.Vote, Leader, raft.Commit, raft.LogBytes, engine.Applied.Index,
             raft.Membership, engine.DiskBytes + engine.UnflushedBytes, engine.HeldBytes, _leaderChanges, places,
             replica.Pressure, engine.MergedBytes, check.Counts, replica.ScrubbedBytes, replica.ScrubDamage);
         if (LastStatus is { } known && key == _statusKey) { return known; }
@@ -76,7 +80,7 @@ internal sealed class ReplicaReports(
     {
         RaftStatus now = raft.Status;
         return new(
-            replica.Shard, replica.Id, now.Role, now.Term, now.Leader, replica.PlaceOf(now.Leader), now.Commit,
+            replica.Shard, replica.Id, now.Role, now.Term, Leader, replica.PlaceOf(Leader), now.Commit,
             engine.Applied.Index, now.LastIndex,
             now.Membership.IsLearner(replica.Id) && !replica.Members.IsFull(replica.Id),
             engine.DiskBytes + engine.UnflushedBytes + (replica.Volume?.FileBytes ?? 0),

@@ -86,6 +86,7 @@ internal sealed class SimNodeClient : INodeClient
     /// <inheritdoc/>
     public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to)
     {
+        if (to == Node && !_cluster.Options.SpreadsLeaders) { return new(true); } // The recorded seeds pin nothing.
         SimEtcdCall call = Enter();
         var request = new SimHandOver(this, call) { Shard = shard, To = to };
         Hop(call, core => core.HandOver(request));

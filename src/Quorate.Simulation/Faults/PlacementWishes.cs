@@ -74,6 +74,11 @@ public sealed record PlacementWishes : SimFault
 
             bool HasLabel(NodeId node) => cluster.Options.LabelsOf(node).Satisfies(group.Shard.Label);
         }
+
+        if (report.Limits.SpreadsLeaders && report.Keyspaces.All.All(static keyspace => keyspace.HasOneShard))
+        {
+            LeaderInvariant.Check(cluster);
+        }
     }
 
     private static void Tie(SimCluster cluster, Prng random)

@@ -81,7 +81,8 @@ internal static class PlacementTables
                 + "lost or drained, another member takes over its vote");
         }
 
-        if (status.OnTooMany.Count > 0)
+        // A member of an earlier release sends no verdict, which would name this limit.
+        if (status is { OnTooMany.Count: > 0, Safety: null })
         {
             string names = string.Join(", ", status.OnTooMany.Take(MostNamed)) + (status.OnTooMany.Count > MostNamed ? " and others" : "");
             output.WriteLine(

@@ -98,7 +98,7 @@ public sealed class SafetyModelTests
             Reporting(Cluster(), 1, static one => one with { DiskProblem = "the disk is full" }),
             "degraded: on member 1, the disk is full", "not safe: 2, 3 must keep running"),
         ["a shard is large"] =
-            (Using(Cluster(), 1, 50, 9), "warning: 1 shard (default) cannot split", "safe: 1 member can fail"),
+            (Using(Cluster(), 1, 50, 9), "warning: shard 1 (default) has 9 GiB", "safe: 1 member can fail"),
         ["a backup is overdue"] = (
             Cluster() with { Backups = Hourly, Now = 3 * Hourly.Interval },
             "warning: no backup has succeeded for 180 min", "safe: 1 member can fail"),

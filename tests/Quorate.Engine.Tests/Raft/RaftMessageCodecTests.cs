@@ -23,6 +23,7 @@ public sealed class RaftMessageCodecTests
             "07070102AC02" + "0807" + "0101" + "020102" + "0101" + "00" + "0103"
         },
         { new TimeoutNow(Header), "08070102AC02" },
+        { new TimeoutNow(Header) { Pins = true }, "0F070102AC02" },
         { new TransferRequest(Header, new(9)), "09070102AC02" + "09" },
         { new ReadIndexRequest(Header, 200), "0A070102AC02" + "C801" },
         { new ReadIndexReply(Header, 200, new(6)), "0B070102AC02" + "C801" + "06" },
@@ -109,7 +110,7 @@ public sealed class RaftMessageCodecTests
 
     [Theory]
     [InlineData("00070102AC02", "no kind")]
-    [InlineData("0F070102AC02", "unknown kind")]
+    [InlineData("10070102AC02", "unknown kind")]
     [InlineData("08000102AC02", "no shard")]
     [InlineData("08070002AC02", "no sender")]
     [InlineData("08070100AC02", "no receiver")]

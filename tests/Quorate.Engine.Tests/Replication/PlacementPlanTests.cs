@@ -177,7 +177,7 @@ public sealed class PlacementPlanTests
     {
         var cluster = new PlannedCluster(5, shards: 10, copies: 0, zones: ["a", "a", "a", "a", "b"]);
         Assert.Empty(cluster.Plan().Steps);
-        Assert.Empty(cluster.Plan().Leaders);
+        Assert.Empty((cluster.Report() with { Limits = new() { SpreadsLeaders = false } }).Plan.Leaders);
         cluster.Lose(new(1));
         Assert.Empty(cluster.Plan().Steps);
         cluster.Leave(new(2));

@@ -87,6 +87,9 @@ public sealed class ClusterViewTests
         ["a warning of the verdict"] = (
             Judged(new([new(SafetyCheck.Space, SafetyLevel.Warning, "a disk fills up")], 1, [])), Healthy,
             ["warn: a disk fills up"]),
+        ["a limit of growth"] = (
+            Judged(new([new(SafetyCheck.Growth, SafetyLevel.Ok, "members add no capacity")], 1, [])), Healthy,
+            ["warn: members add no capacity"]),
         ["no verdict yet"] = (
             Judged(SafetyVerdict.Unknown),
             "warn: 3 of 3 members up, every shard has a leader, but it is not known yet whether the data is safe", []),

@@ -21,6 +21,15 @@ internal static partial class PlantedBugs
             "int spare = now.Voters.Length + promoted.Length - (isHeld ? now.Voters.Length : Math.Min(now.Voters.Length, voters.Length));", "int spare = isHeld ? promoted.Length : now.Voters.Length - 1;") { Scenario = "planner" },
         new("a-member-is-removed-that-a-shard-needs", 0, "RemovalRules.Needing",
             "return 2 * others.Count(heard.Contains) > others.Length;", "return others.Length >= 0;") { Scenario = "planner", Seeds = 200 },
+        new("leaders-of-shards-on-all-members-stay", 0, "LeaderSpread.MayMove",
+            "shard.Shard != ShardId.First", "shard.Shard != ShardId.First && shard.Copies > 0")
+        { Scenario = "planner" },
+        new("leaders-move-without-a-gain", 0, "LeaderSpread.Evens", "gain) > 0;", "gain) >= 0;")
+        { Scenario = "planner" },
+        new("leaders-ignore-regions", 0, "LeaderSpread.Preferred", "one.IsIn(region)", "true")
+        { Scenario = "planner" },
+        new("transfer-of-an-operator-is-undone", 0, "HandOverQueue.Add",
+            "raft.PinLeadership(target);", "raft.TransferLeadership(target);") { Scenario = "planner" },
         new("dead-members-do-not-count-in-their-zone", 0, "ZoneRules.Of",
             "node is { IsVoter: true, IsLost: false } && node.Mode", "node is { IsVoter: true, IsHeard: true } && node.Mode")
         {

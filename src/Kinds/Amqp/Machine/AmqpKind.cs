@@ -12,6 +12,7 @@ public static class AmqpKind
         {
             AccessRows = new AccessKeyRows(QueueQueries.AccessKeys),
             Dumps = new RecordDumpContent(slots: null, DumpedRows.IsWellFormed, levelOf: DumpedRows.LevelOf),
+            Contents = "queues",
             WhyOneGroup = "a message reaches all of its queues in one log entry",
             RestoreWarning = "Messages keep their expiry times. Those whose TTL or SQS retention period (4 days by "
                 + "default) has ended since the backup expire at once, so queues may be empty.",

@@ -14,6 +14,7 @@ public static class DynamoDbKind
         {
             AccessRows = new AccessKeyRows(ChangeAccessKey.Keys),
             Dumps = new TableDumps(new SlotLayout()),
+            Contents = "tables",
             Slots = new SlotLayout(),
             AllowsSites = true,
             LockTitle = LockTitles.Of,

@@ -16,6 +16,7 @@ public static class S3Kind
             AccessRows = new IndexAccessRows(),
             Dumps = new IndexDumpContent(),
             Volumes = VolumeMachine.Kind,
+            Contents = "buckets",
             WhyOneGroup = "the index cannot be split yet, and large objects are spread over volumes anyway",
         };
 }

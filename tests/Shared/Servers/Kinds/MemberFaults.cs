@@ -30,12 +30,11 @@ internal static class MemberFaults
         }
     }
 
-    /// <summary>Transfers the leadership of a shard to this member, from whichever of the others leads it.</summary>
+    /// <summary>Pins the leadership of a shard to this member, whether it or one of the others leads now.</summary>
     public static Task LeadAsync(this NodeRuntime node, ShardId shard, params NodeRuntime[] others) =>
         Eventually.TrueAsync(
-            async () => await node.CallAsync(core => core.ClockOf(shard)) is not null
-                || (await Task.WhenAll(others.Select(one => one.HandOverAsync(shard, node.Node).AsTask())))
-                    .Contains(true),
+            async () => (await Task.WhenAll(
+                others.Append(node).Select(one => one.HandOverAsync(shard, node.Node).AsTask()))).Contains(true),
             $"the leadership of {shard}");
 }
 

@@ -14,6 +14,7 @@ const meanings = {
   "follows-leader": "Follows a new leader",
   "lost-leader": "Has no leader",
   "cluster-records": "Moving the cluster metadata to its own shard",
+  "leader-moves": "Transferring a leadership to spread the work",
   "copy-moves": "Changing the placement of a replica",
   "automatic-split": "Began to split a large or busy shard",
   "replica-left": "No longer holds a replica",
