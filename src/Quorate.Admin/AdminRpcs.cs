@@ -153,6 +153,8 @@ internal static class AdminRpcs
         },
         Stream("/transactionpb.Transactions/PinMoment", null, RpcAccess.Root, PinMomentRequest.Parser,
             static (s, stream, c) => s.Moments.Pin(stream, c)),
+        Stream("/restorepb.Restores/CompareRows", null, RpcAccess.Root, CompareRowsRequest.Parser,
+            static (s, stream, c) => s.Backups.Compare(stream, c)) with { AllowedOnLearner = true },
         Stream("/restorepb.Restores/ReadChunks", null, RpcAccess.Root, ChunkReadRequest.Parser,
             static (s, stream, c) => s.Chunks.Read(stream, c)) with { AllowedOnLearner = true },
         // A member must not repeat this call, because each attempt needs a number of its own.

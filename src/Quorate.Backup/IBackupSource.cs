@@ -22,6 +22,9 @@ internal interface IBackupSource
     /// <summary>Begins each attempt to read a keyspace. Returns null if its dump has all its data.</summary>
     IChunkSource? Begin(KeyspaceSettings keyspace, int attempt, CancellationToken stop) => null;
 
+    /// <summary>Begins to compare a keyspace with an earlier backup. Returns null if it can only be dumped.</summary>
+    IRowSource? Compare(KeyspaceSettings keyspace, CancellationToken stop) => null;
+
     /// <summary>Writes the full dump of a keyspace, shard after shard, without a SHA-256 behind it.</summary>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="attempt">Counts from 0, so that the source can ask another member each time.</param>
@@ -29,6 +32,16 @@ internal interface IBackupSource
     /// <param name="stop">Cancels the dump.</param>
     /// <exception cref="BackupInterruptedException">Another attempt may succeed, or the keyspace is gone.</exception>
     Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop);
+}
+
+/// <summary>Reaches a <see cref="DumpComparer"/> for each shard of a keyspace. It fails as its source does.</summary>
+internal interface IRowSource : IAsyncDisposable
+{
+    /// <summary>The number of shards.</summary>
+    int Shards { get; }
+
+    /// <summary>Writes the answer of a shard, counted from 0, to an empty buffer.</summary>
+    Task AskAsync(int shard, ReadOnlyMemory<byte> question, ByteWriter answer, CancellationToken stop);
 }
 
 /// <summary>Supplies the chunks that the dump of one keyspace refers to. It fails as its backup source does.</summary>

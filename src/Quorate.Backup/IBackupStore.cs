@@ -1,5 +1,11 @@
 namespace Quorate.Backup;
 
+/// <summary>A file in the listing of a store.</summary>
+/// <param name="Name">Its name in the store.</param>
+/// <param name="Bytes">Its length as it is stored.</param>
+/// <param name="Modified">When it was last written, by the clock of the store.</param>
+internal readonly record struct StoredFile(string Name, long Bytes, DateTime Modified);
+
 /// <summary>
 /// A place that holds backups, such as a directory or a bucket. File names are relative and use '/'. Every failure is
 /// an <see cref="IOException"/> with a message for the operator.
@@ -21,11 +27,11 @@ internal interface IBackupStore : IDisposable
     /// <summary>The id of the Quorate cluster that serves the place; null if there is none, or it is unknown.</summary>
     Task<ulong?> FindHostAsync(CancellationToken stop) => Task.FromResult<ulong?>(null);
 
-    /// <summary>Lists the files of the backups, and all lists of chunks. A missing place is empty.</summary>
+    /// <summary>Lists the files of the backups, and all lists of shared files. A missing place is empty.</summary>
     Task<IReadOnlyList<string>> ListAsync(CancellationToken stop);
 
     /// <summary>Lists all files below a folder. It misses none that exists from its start to its end.</summary>
-    IAsyncEnumerable<string> ListAsync(string folder, CancellationToken stop);
+    IAsyncEnumerable<StoredFile> ListAsync(string folder, CancellationToken stop);
 
     /// <summary>Opens a file for sequential reads, synchronous or asynchronous.</summary>
     /// <exception cref="FileNotFoundException">The file does not exist.</exception>
@@ -36,6 +42,12 @@ internal interface IBackupStore : IDisposable
     /// <param name="write">Writes the content asynchronously. If it throws, the store discards it and rethrows.</param>
     /// <param name="stop">Cancels the write.</param>
     Task WriteAsync(string name, Func<Stream, Task> write, CancellationToken stop);
+
+    /// <summary>True if the folder of a backup can have hard links to the files of another.</summary>
+    bool CanLink(string id) => false;
+
+    /// <summary>Adds durable hard links to a folder. It skips the files that cannot get one.</summary>
+    void Link(IEnumerable<string> files, string folder) => throw new NotSupportedException();
 
     /// <summary>Deletes a file, if it exists.</summary>
     Task DeleteAsync(string name, CancellationToken stop);

@@ -43,7 +43,8 @@ public sealed partial class SimCluster : IDisposable
         _tracer = tracer;
         Observer = observer;
         Seed = seed;
-        Options = options;
+        bool hashesValues = seed >= BackupWorkload.FirstStoringSeed;
+        Options = options with { Engine = options.Engine with { HashesValues = hashesValues } };
         var random = new Prng(seed);
         Random = random.Split(1);
         Network = new(this, options.Nodes + options.Spares, random.Split(2));

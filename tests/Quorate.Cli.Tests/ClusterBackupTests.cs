@@ -90,7 +90,7 @@ public sealed class ClusterBackupTests : IDisposable
         }
 
         KeyspaceBackup outside = backup.Keyspaces[0] with { Settings = Default with { Name = "../other" } };
-        foreach (BackupManifest invalid in new[] { backup with { Format = 2 }, backup with { Keyspaces = [outside] } })
+        foreach (BackupManifest invalid in new[] { backup with { Format = 3 }, backup with { Keyspaces = [outside] } })
         {
             Assert.Throws<CorruptFileException>(() => BackupManifest.Decode(invalid.Encode(), "m"));
         }

@@ -61,6 +61,7 @@ public class EtcdAuthTests
         ["Restores/Write"] = "denied",
         ["Restores/WriteChunk"] = "denied",
         ["Seeds/Connect"] = "denied",
+        ["Restores/CompareRows"] = "denied",
         ["Restores/ReadChunks"] = "denied",
         ["Restores/Seal"] = "denied",
         ["Restores/Finish"] = "denied",

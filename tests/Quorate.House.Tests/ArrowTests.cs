@@ -34,7 +34,7 @@ public sealed class ArrowTests
         ["Quorate.Admin"] = ["Quorate.Rpc"],
         ["Quorate.ServiceDiscovery"] = ["Quorate.Client"],
         ["Quorate.Simulation"] =
-            [AllKinds, "Quorate.Checking", "Quorate.Client", "Quorate.Core", "Quorate.Admin", "Quorate.Etcd.Door", "Quorate.Node", "Quorate.Replication", "Quorate.StateMachines"],
+            [AllKinds, "Quorate.Backup", "Quorate.Checking", "Quorate.Client", "Quorate.Core", "Quorate.Admin", "Quorate.Etcd.Door", "Quorate.Node", "Quorate.Replication", "Quorate.StateMachines"],
         ["Quorate.Workflows"] = ["Quorate.Client"],
         ["Quorate.Server"] = [AllKinds, .. Doors, "Quorate.Backup", "Quorate.Client", "Quorate.Node", "Quorate.StateMachines"],
         ["Quorate.Templates"] = [],

@@ -76,6 +76,40 @@ internal sealed class BackupAdmin(ServedKeyspace served)
         }
     }
 
+    /// <summary>Serves restorepb.Restores/CompareRows.</summary>
+    public async ValueTask<RpcError?> Compare(IRpcStream stream, RpcCall call)
+    {
+        RpcError? denied = await served.RequireRoot(call, allowedOnLearner: true).ConfigureAwait(false);
+        if (denied is not null) { return denied; }
+        var answer = new ByteWriter();
+        while (true)
+        {
+            StreamRead read = await ChunkAdmin.NextRequestAsync(stream, call).ConfigureAwait(false);
+            if (read.Request is not CompareRowsRequest request) { return read.Error; }
+            answer.Clear();
+            if (Door is not { } door || !IsOwnShard(request.Shard)
+                || !await door.Inspector.CompareAsync(request, answer, call.Stop).ConfigureAwait(false))
+            {
+                return NotPinned;
+            }
+
+            for (int sent = 0, count = -1; count != 0; sent += count)
+            {
+                count = Math.Min(answer.Length - sent, ExternalChunk.PieceBytes);
+                var piece = new CompareRowsResponse
+                {
+                    Data = ByteString.CopyFrom(answer.Written.Slice(sent, count)),
+                    EncryptedAtRest = _node.HasEncryptedData,
+                };
+                await stream.WriteAsync(piece, call.Stop).ConfigureAwait(false);
+                await stream.FlushAsync(call.Stop).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private bool IsOwnShard(ulong shard) =>
+        shard == _shard.Value || _node.Keyspaces.Find(new ShardId(shard))?.Shard == _shard;
+
     private async ValueTask<RpcError?> SendAll(
         IRpcStream stream, SnapshotRequest request, ChunkHold? chunks, RpcCall call)
     {
@@ -145,7 +179,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
         RpcError? denied = await served.RequireRoot(call, allowedOnLearner: true).ConfigureAwait(false);
         if (denied is not null) { return denied; }
         if (Door is not { } door || pinned.Shards.Count == 0 || pinned.Shards.Count != pinned.Members.Count
-            || pinned.Shards.Any(one => one != _shard.Value && _node.Keyspaces.Find(new ShardId(one))?.Shard != _shard))
+            || !pinned.Shards.All(IsOwnShard))
         {
             return NotPinned;
         }

@@ -88,8 +88,8 @@ internal sealed class ChunkAdmin(ServedKeyspace served, RestoreAdmin restores)
         return null;
     }
 
-    // The client cancels the call when it has finished, so that is a success between two requests.
-    private static async ValueTask<StreamRead> NextRequestAsync(IRpcStream stream, RpcCall call)
+    /// <summary>The client cancels the call when it has finished, so that is a success between two requests.</summary>
+    public static async ValueTask<StreamRead> NextRequestAsync(IRpcStream stream, RpcCall call)
     {
         try
         {

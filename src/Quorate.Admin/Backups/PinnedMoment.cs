@@ -43,9 +43,10 @@ internal sealed class PinnedMoment(INodeClient node, ShardInspector inspector, D
             return (shards[moment.Obstacle.Shard] with { Obstacle = moment.Obstacle.Reason }).Error;
         }
 
+        bool isComparable = node.Level >= FeatureLevel.FifthRelease;
         foreach ((BackupShard shard, ulong member) in shards.Zip(_members))
         {
-            Keyspaces.TryAdd(shard.Keyspace, new() { Name = shard.Keyspace, Pin = _pin });
+            Keyspaces.TryAdd(shard.Keyspace, new() { Name = shard.Keyspace, Pin = _pin, Comparable = isComparable });
             Keyspaces[shard.Keyspace].Shards.Add(shard.Shard.Value);
             Keyspaces[shard.Keyspace].Members.Add(member);
         }

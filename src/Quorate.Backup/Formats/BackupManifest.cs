@@ -18,19 +18,27 @@ internal sealed record BackupFile(long Bytes, string Sha256);
 /// <param name="Settings">Its name and settings.</param>
 /// <param name="Shards">The number of its shards.</param>
 /// <param name="Revision">The revision or log entry of its first shard.</param>
-/// <param name="File">Its dump.</param>
+/// <param name="File">Its dump, or the map of its <see cref="Rows"/>.</param>
 internal sealed record KeyspaceBackup(KeyspaceSettings Settings, int Shards, long Revision, BackupFile File)
 {
     /// <summary>Its chunks in the pool of the place; null if the dump has all its data.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public BackupChunks? Chunks { get; init; }
 
-    /// <summary>The length of its dump and its chunks.</summary>
+    /// <summary>Its rows in packs; null if its file is a dump.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public BackupChunks? Rows { get; init; }
+
+    /// <summary>The length of its file, its rows and its chunks.</summary>
     [JsonIgnore]
-    public long Bytes => File.Bytes + (Chunks?.Bytes ?? 0);
+    public long Bytes => File.Bytes + (Rows?.Bytes ?? 0) + (Chunks?.Bytes ?? 0);
+
+    /// <summary>The part of <see cref="Bytes"/> that the place did not have yet.</summary>
+    [JsonIgnore]
+    public long CopiedBytes => File.Bytes + (Rows?.CopiedBytes ?? 0) + (Chunks?.CopiedBytes ?? 0);
 }
 
-/// <summary>The chunks of a keyspace in a backup.</summary>
+/// <summary>The chunks or the rows of a keyspace, which a backup shares with others.</summary>
 /// <param name="Bytes">Their total length.</param>
 /// <param name="CopiedBytes">The length of those that the place did not have yet.</param>
 internal sealed record BackupChunks(long Bytes, long CopiedBytes);
@@ -58,8 +66,11 @@ internal sealed record BackupManifest(
     /// <summary>The origin of a backup that was read from the directory of a stopped member.</summary>
     public const string Exported = "export";
 
-    /// <summary>The format that this version reads and writes.</summary>
-    public const int CurrentFormat = 1;
+    /// <summary>The format of a backup that has a dump of each keyspace.</summary>
+    public const int DumpFormat = 1;
+
+    /// <summary>The format of a backup with packs. Release 4 refuses to read it, and to prune its place.</summary>
+    public const int PackFormat = 2;
 
     private const int HashDigits = 2 * SHA256.HashSizeInBytes;
     private const long MaxFileBytes = 1L << 45; // The lengths of all files can be added up.
@@ -69,12 +80,20 @@ internal sealed record BackupManifest(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Together { get; init; }
 
+    /// <summary>No write in the backup is later than this time, in UTC; null if it was not recorded.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTime? Moment { get; init; }
+
     /// <summary>The key with which all files of the backup are encrypted; null if they are not.</summary>
     internal MasterKey? Key { get; init; }
 
     /// <summary>The total length of the backup's files, without the manifest.</summary>
     [JsonIgnore]
     public long Bytes => Keyspaces.Sum(static keyspace => keyspace.Bytes);
+
+    /// <summary>The part of <see cref="Bytes"/> that the place did not have yet.</summary>
+    [JsonIgnore]
+    public long CopiedBytes => Keyspaces.Sum(static keyspace => Math.Min(keyspace.Bytes, keyspace.CopiedBytes));
 
     private static ReadOnlySpan<byte> BeforeHash => ",\n  \"sha256\": \""u8;
 
@@ -96,7 +115,7 @@ internal sealed record BackupManifest(
         {
             var reader = new Utf8JsonReader(bytes);
             JsonElement json = JsonElement.ParseValue(ref reader);
-            if (json.TryGetProperty("format", out JsonElement format) && format.GetRawText() != "1")
+            if (json.TryGetProperty("format", out JsonElement format) && format.GetRawText() is not ("1" or "2"))
             {
                 throw new CorruptFileException(path, 0, "it has a newer format than this version reads");
             }
@@ -126,7 +145,8 @@ internal sealed record BackupManifest(
     private bool IsValid() =>
         Keyspaces.All(static keyspace => keyspace is { Shards: > 0 }
             && keyspace.File.Bytes is > SHA256.HashSizeInBytes and <= MaxFileBytes
-            && keyspace.Chunks is null or { Bytes: >= 0 and <= MaxChunkBytes, CopiedBytes: >= 0 }
+            && keyspace.Chunks is null or { Bytes: >= 0 and <= MaxChunkBytes, CopiedBytes: >= 0 and <= MaxChunkBytes }
+            && keyspace.Rows is null or { Bytes: >= 0 and <= MaxChunkBytes, CopiedBytes: >= 0 and <= MaxChunkBytes }
             && keyspace.Settings is { QuotaBytes: >= 0 } settings && KeyspaceRules.IsName(settings.Name)
             && settings.Limits?.IsValid() != false
             && KeyspaceRules.IsNumberOfCopies(settings.Replicas))

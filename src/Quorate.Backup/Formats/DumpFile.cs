@@ -26,11 +26,12 @@ internal sealed class DumpFile : IDisposable
 {
     private const int BlockBytes = 512;
 
-    private readonly Stream _file;
+    private readonly IDisposable _file;
     private readonly string _path;
     private ulong _root;
 
-    private DumpFile(Stream file, Func<Span<byte>, int> read, string path)
+    /// <summary>Opens a dump without a SHA-256, which a function reads from a file that this object owns.</summary>
+    public DumpFile(IDisposable file, Func<Span<byte>, int> read, string path)
     {
         (_file, _path) = (file, path);
         Dump = new DumpReader(new BufferedStream(new CallbackStream(read), 256 * 1024), path);

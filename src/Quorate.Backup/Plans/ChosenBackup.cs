@@ -84,10 +84,12 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
         CancellationToken stop)
     {
         string name = BackupShelf.DumpOf(manifest.Id, keyspace.Settings.Name);
-        Stream file = BackupShelf.OpenAsync(store, name, stop).GetAwaiter().GetResult();
         (long dumpBytes, long chunkBytes) = (0, 0);
-        var dump = DumpFile.Open(
-            file, keyspace.File, BackupShelf.PathOf(store, name), bytes => Show((dumpBytes = bytes) + chunkBytes));
+        DumpFile dump = keyspace.Rows is not null
+            ? PackedDump.Open(store, manifest.Id, keyspace.Settings.Name, keyspace.File.Sha256, ShowDump, stop)
+            : DumpFile.Open(
+                BackupShelf.OpenAsync(store, name, stop).GetAwaiter().GetResult(), keyspace.File,
+                BackupShelf.PathOf(store, name), ShowDump);
         if (keyspace.Chunks is null) { return dump; }
         dump.Dump.ChunkSource = (chunk, bytes) =>
         {
@@ -95,6 +97,8 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
             Show(dumpBytes + (chunkBytes += chunk.Length));
         };
         return dump;
+
+        void ShowDump(long bytes) => Show((dumpBytes = bytes) + chunkBytes);
 
         void Show(long bytes)
         {

@@ -153,8 +153,10 @@ internal abstract record RestorePlan(long Revision, long Compacted)
             return EtcdRestorePlan.Of(path, revision, skipHash);
         }
 
-        DumpSummary found = DumpFile.Verify(path, skipHash, catalog, keys);
-        return OfDump(path, found, revision, () => DumpFile.Open(path, skipHash, keys), catalog);
+        using DumpFile file = Open();
+        return OfDump(path, file.ReadToEnd(catalog), revision, Open, catalog);
+
+        DumpFile Open() => PackedKeyspace.OpenFile(path, skipHash, keys);
     }
 
     private static (string Directory, int Origin)? OriginIn(string source) =>

@@ -28,6 +28,9 @@ internal sealed class RpcBackupSource(
     /// <summary>True to refuse data that is encrypted at rest, because the backup would be plaintext.</summary>
     public bool RefusesEncrypted { get; init; }
 
+    /// <summary>True to write a dump of each keyspace, which shares no rows with other backups.</summary>
+    public bool IsFull { get; init; }
+
     /// <inheritdoc/>
     public async Task<ClusterContents> DescribeAsync(CancellationToken stop)
     {
@@ -213,6 +216,14 @@ internal sealed class RpcBackupSource(
     {
         public Task DumpAsync(KeyspaceSettings keyspace, Stream to, CancellationToken stop) =>
             cluster.FetchAsync(keyspace, new() { Pinned = pinned[keyspace.Name] }, to, stop);
+
+        public IRowSource? Compare(KeyspaceSettings keyspace, CancellationToken stop) =>
+            cluster.IsFull || pinned[keyspace.Name] is not { Comparable: true } views
+                ? null
+                : new RpcRowSource(cluster.Connect(keyspace.Name), views, failure => Explain(failure, keyspace), stop)
+                {
+                    RefusesEncrypted = cluster.RefusesEncrypted,
+                };
 
         public ValueTask DisposeAsync() => call.DisposeAsync();
     }

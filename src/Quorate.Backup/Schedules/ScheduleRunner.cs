@@ -20,6 +20,9 @@ internal sealed class ScheduleRunner(
 
     private const int MaxErrorLength = 500;
 
+    // A pruning reads the lists of all backups, so a place with many of them is pruned less often.
+    private const int BackupsReadPerRun = 16;
+
     private const string NoBackupKey =
         "The data is encrypted at rest, but this member has no backup key, so the backup would be plaintext. Start the "
         + $"members with {BackupKeys.Flag}-file or {BackupKeys.Flag}-command, or set the schedule again with "
@@ -30,6 +33,8 @@ internal sealed class ScheduleRunner(
 
     // It outlasts several elections in the cluster group.
     private readonly TimeSpan _lease = TimeSpan.FromMilliseconds(Math.Max(5000, 10 * electionMilliseconds));
+
+    private int _backupsUntilPruning;
 
     private long Now => node.AgreedTime.ToUnixTimeMilliseconds();
 
@@ -122,7 +127,8 @@ internal sealed class ScheduleRunner(
 
         log.Write(
             LogSeverity.Info, "backup-finished", new("backup", id), new("location", location.ToString()),
-            new("keyspaces", manifest.Keyspaces.Length), new("bytes", manifest.Bytes));
+            new("keyspaces", manifest.Keyspaces.Length), new("bytes", manifest.Bytes),
+            new("copied", manifest.CopiedBytes));
         if (state.Obsolete.IsEmpty) { return true; }
         (ImmutableArray<string> gone, string problem) = await PruneAsync(location, state.Obsolete, proof: id, stop);
         await ReportAsync(new ScheduleStep.Pruned(id, gone, problem), stop);
@@ -180,7 +186,11 @@ internal sealed class ScheduleRunner(
             }
 
             // The next backup can still use the chunks that a failed one has copied.
-            if (proof is not null) { await ChunkPruning.RunAsync(store, stop); }
+            if (proof is not null && --_backupsUntilPruning <= 0)
+            {
+                await ChunkPruning.RunAsync(store, stop);
+                _backupsUntilPruning = stored.Count / BackupsReadPerRun;
+            }
 
             // This comes last, because it needs a permission that operators easily forget.
             foreach (string id in ids.Where(id => stored.GetValueOrDefault(id) is not { IsComplete: true }))

@@ -120,7 +120,12 @@ internal static class BackupShelf
     public static async Task DeleteAsync(IBackupStore store, StoredBackup backup, CancellationToken stop)
     {
         string manifest = ManifestOf(backup.Id);
-        foreach (string name in backup.Files.Remove(manifest).Prepend(manifest))
+
+        // Only a directory has packs below the folder. They go first, because listings would not show them alone.
+        List<StoredFile> all = store.IsDirectory ? await store.ListAsync(backup.Id, stop).ToListAsync(stop) : [];
+        IEnumerable<string> packs =
+            all.Select(static file => file.Name).Where(static name => Pack.Parse(name) is not null);
+        foreach (string name in packs.Concat(backup.Files.Remove(manifest)).Prepend(manifest))
         {
             await store.DeleteAsync(name, stop);
         }

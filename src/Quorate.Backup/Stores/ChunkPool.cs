@@ -13,10 +13,14 @@ internal sealed class ChunkPool(IBackupStore store)
     public const string Folder = "chunks";
 
     private const int WritesAtOnce = 4;
-    private const int SampledChunks = 256;
+    private const int SampledChunks = 4;
+    private const long SampledBytes = 32 * 1024 * 1024;
 
     private readonly HashSet<UInt128> _verified = [];
     private Dictionary<UInt128, ulong>? _writers;
+
+    /// <summary>When the last backup ended, by the store's clock. Of older files, only a sample is verified.</summary>
+    public DateTime? LastBackup { get; init; }
 
     /// <summary>Copies the chunks of a stored <see cref="ChunkList"/> that the pool lacks or has damaged.</summary>
     /// <param name="list">The name of the list, which protects its chunks from every later pruning.</param>
@@ -26,7 +30,11 @@ internal sealed class ChunkPool(IBackupStore store)
     public async Task<BackupChunks> FillAsync(
         string list, IChunkSource source, Action<long> report, CancellationToken stop)
     {
-        Dictionary<UInt128, ulong> present = await ListAsync(withCondemned: false, stop);
+        DateTime recent = LastBackup ?? (store.ChecksItsFiles ? DateTime.MaxValue : DateTime.MinValue);
+        HashSet<UInt128> modified = [];
+        long pooled = 1;
+        Dictionary<UInt128, ulong> present = await ListAsync(withCondemned: false, Note, stop);
+        long sampled = store.ChecksItsFiles ? SampledChunks : SampledBytes * present.Count / pooled;
         ulong writer = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
         (long bytes, long copied) = (0, 0);
         var writes = new Queue<Task>();
@@ -35,8 +43,7 @@ internal sealed class ChunkPool(IBackupStore store)
             await foreach ((ExternalChunk chunk, UInt128 key) in ChunkList.ReadAsync(store, list, stop))
             {
                 var file = new PooledFile(key, writer);
-                bool isChecked =
-                    !store.ChecksItsFiles || RandomNumberGenerator.GetInt32(present.Count + 1) <= SampledChunks;
+                bool isChecked = modified.Contains(key) || RandomNumberGenerator.GetInt32(present.Count + 1) <= sampled;
                 if (!present.TryGetValue(file.Key, out ulong earlier)
                     || (isChecked && !await KeepIfIntactAsync(new(file.Key, earlier), chunk, stop)))
                 {
@@ -55,6 +62,12 @@ internal sealed class ChunkPool(IBackupStore store)
         {
             await Task.WhenAll(writes).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+
+        void Note(UInt128 key, StoredFile file)
+        {
+            pooled += file.Bytes;
+            if (file.Modified >= recent) { modified.Add(key); }
+        }
     }
 
     /// <summary>Reads a chunk into a buffer of its length, and verifies it.</summary>
@@ -65,7 +78,7 @@ internal sealed class ChunkPool(IBackupStore store)
     /// <exception cref="CorruptFileException">The chunk is damaged or missing.</exception>
     public async Task ReadAsync(ExternalChunk chunk, MasterKey? backupKey, Memory<byte> bytes, CancellationToken stop)
     {
-        _writers ??= await ListAsync(withCondemned: true, stop);
+        _writers ??= await ListAsync(withCondemned: true, note: null, stop);
         UInt128 key = PooledFile.KeyOf(chunk, backupKey);
         if (!_writers.TryGetValue(key, out ulong writer))
         {
@@ -127,15 +140,16 @@ internal sealed class ChunkPool(IBackupStore store)
     }
 
     // The notices come first: a pruning whose notice is gone has finished, so the listing lacks what it deleted.
-    private async Task<Dictionary<UInt128, ulong>> ListAsync(bool withCondemned, CancellationToken stop)
+    private async Task<Dictionary<UInt128, ulong>> ListAsync(
+        bool withCondemned, Action<UInt128, StoredFile>? note, CancellationToken stop)
     {
-        HashSet<string> condemned =
-            [.. (await ChunkPruning.ReadNoticesAsync(store, stop)).Values.SelectMany(static names => names)];
+        HashSet<string> condemned = await ChunkPruning.ReadCondemnedAsync(store, stop);
         Dictionary<UInt128, ulong> writers = [];
-        await foreach (string name in store.ListAsync(Folder, stop))
+        await foreach (StoredFile stored in store.ListAsync(Folder, stop))
         {
-            if (PooledFile.Parse(name) is not { } file) { continue; }
-            if (!condemned.Contains(name)) { writers[file.Key] = file.Writer; }
+            if (PooledFile.Parse(stored.Name) is not { } file) { continue; }
+            note?.Invoke(file.Key, stored);
+            if (!condemned.Contains(stored.Name)) { writers[file.Key] = file.Writer; }
             else if (withCondemned) { writers.TryAdd(file.Key, file.Writer); }
         }
 

@@ -34,11 +34,14 @@ internal sealed class DirectoryBackupStore(string path) : IBackupStore
     }
 
     /// <inheritdoc/>
-    public IAsyncEnumerable<string> ListAsync(string folder, CancellationToken stop) =>
+    public IAsyncEnumerable<StoredFile> ListAsync(string folder, CancellationToken stop) =>
         !Directory.Exists(Path.Combine(path, folder))
-            ? AsyncEnumerable.Empty<string>()
+            ? AsyncEnumerable.Empty<StoredFile>()
             : Directory.EnumerateFiles(Path.Combine(path, folder), "*", SearchOption.AllDirectories)
-                .Select(file => Path.GetRelativePath(path, file).Replace(Path.DirectorySeparatorChar, '/'))
+                .Select(static file => new FileInfo(file)).Where(static file => file.Exists)
+                .Select(file => new StoredFile(
+                    Path.GetRelativePath(path, file.FullName).Replace(Path.DirectorySeparatorChar, '/'), file.Length,
+                    file.LastWriteTimeUtc))
                 .ToAsyncEnumerable();
 
     /// <inheritdoc/>
@@ -87,8 +90,29 @@ internal sealed class DirectoryBackupStore(string path) : IBackupStore
         }
 
         files.Rename(part, name);
-        for (; folder.Length > 0; folder = FolderOf(folder)) { files.SyncDirectory(folder); }
-        files.SyncDirectory("");
+        SyncUpFrom(files, folder);
+    }
+
+    /// <inheritdoc/>
+    public bool CanLink(string id)
+    {
+        var files = new RealFileSystem(path);
+        (string first, string second) = ($"{id}/link-1{PartSuffix}", $"{id}/link-2{PartSuffix}");
+        files.CreateDirectory(id);
+        files.Open(first, OpenMode.Create).Dispose();
+        bool canLink = TryLink(files, first, second);
+        if (canLink) { files.Delete(second); }
+        files.Delete(first);
+        return canLink;
+    }
+
+    /// <inheritdoc/>
+    public void Link(IEnumerable<string> files, string folder)
+    {
+        var disk = new RealFileSystem(path);
+        disk.CreateDirectory(folder);
+        foreach (string file in files) { _ = TryLink(disk, file, $"{folder}/{Path.GetFileName(file)}"); }
+        SyncUpFrom(disk, folder);
     }
 
     /// <inheritdoc/>
@@ -101,8 +125,12 @@ internal sealed class DirectoryBackupStore(string path) : IBackupStore
         files.SyncDirectory(folder);
 
         // The folders of the pool stay, because other backups may be writing to them.
-        bool isOwn = folder.Length > 0 && FolderOf(folder).Length == 0;
-        if (isOwn && files.List(folder).Count == 0) { files.DeleteDirectory(folder); }
+        bool isOwn = !name.StartsWith(ChunkPool.Folder + "/", StringComparison.Ordinal);
+        for (; isOwn && folder.Length > 0 && IsEmpty(folder); folder = FolderOf(folder))
+        {
+            files.DeleteDirectory(folder);
+        }
+
         return Task.CompletedTask;
     }
 
@@ -113,6 +141,28 @@ internal sealed class DirectoryBackupStore(string path) : IBackupStore
 
     private static string FolderOf(string name) => name[..Math.Max(0, name.LastIndexOf('/'))];
 
+    private bool IsEmpty(string folder) => !Directory.EnumerateFileSystemEntries(Path.Combine(path, folder)).Any();
+
+    private static void SyncUpFrom(RealFileSystem files, string folder)
+    {
+        for (; folder.Length > 0; folder = FolderOf(folder)) { files.SyncDirectory(folder); }
+        files.SyncDirectory("");
+    }
+
+    // File systems without hard links refuse them with various errors.
+    private static bool TryLink(RealFileSystem files, string existing, string added)
+    {
+        try
+        {
+            files.HardLink(existing, added);
+            return true;
+        }
+        catch (DiskException)
+        {
+            return false;
+        }
+    }
+
     // Another folder may be a renamed backup, or unreadable like lost+found.
     private static string[] FilesIn(string folder, bool isBackup)
     {
@@ -120,7 +170,7 @@ internal sealed class DirectoryBackupStore(string path) : IBackupStore
         {
             return isBackup
                 ? Directory.GetFiles(folder)
-                : Directory.GetFiles(folder, "*" + ChunkList.Suffix, new EnumerationOptions());
+                : [.. Directory.EnumerateFiles(folder, "*", new EnumerationOptions()).Where(ChunkPruning.IsList)];
         }
         catch (DirectoryNotFoundException)
         {

@@ -1,7 +1,7 @@
 namespace Quorate.Backup;
 
 /// <summary>
-/// Encrypts the files of a store if there is a key, and decrypts those that are encrypted. The folder of the pool is
+/// Encrypts the files of a store if there is a key, and decrypts those that are encrypted. Chunks and notices are
 /// passed through, because <see cref="ChunkPool"/> encrypts its own files.
 /// </summary>
 /// <param name="store">The store, which this object owns.</param>
@@ -27,14 +27,21 @@ internal sealed class EncryptedBackupStore(IBackupStore store, BackupKeys keys) 
     public Task<IReadOnlyList<string>> ListAsync(CancellationToken stop) => store.ListAsync(stop);
 
     /// <inheritdoc/>
-    public IAsyncEnumerable<string> ListAsync(string folder, CancellationToken stop) => store.ListAsync(folder, stop);
+    public IAsyncEnumerable<StoredFile> ListAsync(string folder, CancellationToken stop) =>
+        store.ListAsync(folder, stop);
+
+    /// <inheritdoc/>
+    public bool CanLink(string id) => store.CanLink(id);
+
+    /// <inheritdoc/>
+    public void Link(IEnumerable<string> files, string folder) => store.Link(files, folder);
 
     /// <inheritdoc/>
     /// <exception cref="BackupKeyException">The keys do not fit the file.</exception>
     public async Task<Stream> OpenAsync(string name, CancellationToken stop)
     {
         Stream file = await store.OpenAsync(name, stop);
-        if (IsInPool(name)) { return file; }
+        if (IsRaw(name)) { return file; }
         try
         {
             string path = BackupShelf.PathOf(store, name);
@@ -50,7 +57,7 @@ internal sealed class EncryptedBackupStore(IBackupStore store, BackupKeys keys) 
 
     /// <inheritdoc/>
     public Task WriteAsync(string name, Func<Stream, Task> write, CancellationToken stop) => store.WriteAsync(
-        name, file => BackupCipher.WriteAsync(file, IsInPool(name) ? null : keys.Current, context: "", write, stop),
+        name, file => BackupCipher.WriteAsync(file, IsRaw(name) ? null : keys.Current, context: "", write, stop),
         stop);
 
     /// <inheritdoc/>
@@ -65,5 +72,6 @@ internal sealed class EncryptedBackupStore(IBackupStore store, BackupKeys keys) 
     /// <summary>A view that also reads plaintext. It shares the store, so the caller must not dispose of it.</summary>
     public EncryptedBackupStore AcceptingPlaintext() => new(store, keys with { RefusesPlaintext = false });
 
-    private static bool IsInPool(string name) => name.StartsWith(ChunkPool.Folder + "/", StringComparison.Ordinal);
+    private static bool IsRaw(string name) =>
+        name.StartsWith(ChunkPool.Folder + "/", StringComparison.Ordinal) && Pack.Parse(name) is null;
 }

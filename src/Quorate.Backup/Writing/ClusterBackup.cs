@@ -15,6 +15,9 @@ internal sealed class ClusterBackup
     private readonly IBackupStore _store;
     private readonly string _id;
     private readonly List<string> _files = [];
+    private readonly List<string> _notes = [];
+    private readonly HashSet<ulong> _generations = [];
+    private EarlierBackups? _earlier;
 
     private ClusterBackup(IBackupSource source, IBackupStore store, string id) =>
         (_source, _store, _id) = (source, store, id);
@@ -53,8 +56,10 @@ internal sealed class ClusterBackup
     {
         DateTime started = Now;
         ClusterContents contents = await _source.DescribeAsync(stop);
+        DateTime? moment = _source.IsOneMoment ? Now : null;
         List<KeyspaceBackup> keyspaces = [];
-        List<string> notes = [.. firstNotes, .. contents.Notes];
+        _notes.AddRange([.. firstNotes, .. contents.Notes]);
+        _earlier = new(_store, contents.Cluster);
         long done = 0;
         foreach ((int index, KeyspaceSettings keyspace) in contents.Keyspaces.Index())
         {
@@ -62,14 +67,15 @@ internal sealed class ClusterBackup
                 progress?.Report(new(keyspace.Name, index + 1, contents.Keyspaces.Length, done + bytes));
 
             KeyspaceBackup? written = _source.IsOneMoment
-                ? await WriteDumpAsync(contents.Cluster, keyspace, attempt: 0, Report, stop)
+                ? await WriteRowsAsync(contents.Cluster, keyspace, Report, stop)
+                    ?? await WriteDumpAsync(contents.Cluster, keyspace, attempt: 0, Report, stop)
                 : await WriteKeyspaceAsync(contents.Cluster, keyspace, Report, stop);
             if (written is not null)
             {
                 keyspaces.Add(written);
                 done += written.Bytes;
             }
-            else { notes.Add($"Keyspace {keyspace.Name} was deleted during the backup, and is not included."); }
+            else { _notes.Add($"Keyspace {keyspace.Name} was deleted during the backup, and is not included."); }
         }
 
         // The chunks come last, so that no view stays pinned while they are copied.
@@ -85,18 +91,23 @@ internal sealed class ClusterBackup
 
         if (await _store.FindHostAsync(stop) == contents.Cluster)
         {
-            notes.Add(
+            _notes.Add(
                 $"{_store.Place} is in an S3 keyspace of the cluster itself. The backup is lost with the cluster, and "
                 + "later backups contain it. Use storage outside the cluster.");
         }
 
         var manifest = new BackupManifest(
-            BackupManifest.CurrentFormat, _id, contents.Cluster.ToString("x16", CultureInfo.InvariantCulture),
-            $"quorate {BuildInfo.Version}", origin, started, Now, [.. notes], [.. keyspaces])
+            keyspaces.Any(static one => one.Rows is not null) ? BackupManifest.PackFormat : BackupManifest.DumpFormat,
+            _id, contents.Cluster.ToString("x16", CultureInfo.InvariantCulture),
+            $"quorate {BuildInfo.Version}", origin, started, Now, [.. _notes], [.. keyspaces])
         {
             Together = _source.IsOneMoment,
+            Moment = moment,
             Key = _store.Keys.Current,
         };
+
+        // From here on, another backup may see this one and use its packs, so only a pruning may delete them.
+        _generations.Clear();
         await WriteFileAsync(BackupShelf.ManifestOf(_id), to => to.WriteAsync(manifest.Encode(), stop).AsTask(), stop);
         return manifest;
     }
@@ -202,31 +213,79 @@ internal sealed class ClusterBackup
             await dump.WriteAsync(sha.GetCurrentHash(), stop); // The file is a snapshot, which ends in its SHA-256.
             start.Position = 0;
             DumpHeader header = new DumpReader(start, $"the dump of keyspace {keyspace.Name}").Header;
-            if (header.Cluster != cluster || header.Shard.Value != keyspace.Shard)
-            {
-                throw new BackupInterruptedException("the member sent another keyspace of the same name");
-            }
-
             var summary = new BackupFile(length, Convert.ToHexStringLower(sha.GetCurrentHash()));
-            written = new(keyspace, Math.Max(1, header.Group.Count), header.Revision, summary);
+            written = Describe(cluster, keyspace, header, summary);
         }
     }
 
-    // The stored dump decides which chunks the backup needs.
+    private static KeyspaceBackup Describe(ulong cluster, KeyspaceSettings keyspace, DumpHeader first, BackupFile file) =>
+        first.Cluster == cluster && first.Shard.Value == keyspace.Shard
+            ? new(keyspace, Math.Max(1, first.Group.Count), first.Revision, file)
+            : throw new BackupInterruptedException("the member sent another keyspace of the same name");
+
+    // Returns null if the keyspace needs a dump. A failed comparison keeps the views, and thus the moment.
+    private async Task<KeyspaceBackup?> WriteRowsAsync(
+        ulong cluster, KeyspaceSettings keyspace, Action<long> report, CancellationToken stop)
+    {
+        await using IRowSource? source = _source.Compare(keyspace, stop);
+        for (bool isFirst = true; source is not null; isFirst = false)
+        {
+            var copy = new RowCopy(source, _store, stop) { Report = report };
+            try
+            {
+                return await copy.BeginAsync() ? await CopyRowsAsync(cluster, keyspace, copy, isFirst, stop) : null;
+            }
+            catch (Exception e) when (e is InvalidDataException or NotSupportedException)
+            {
+                _notes.Add($"Keyspace {keyspace.Name} was copied in full, because {e.Message.TrimEnd('.')}.");
+                if (!isFirst || e is NotSupportedException) { break; }
+            }
+        }
+
+        return null;
+    }
+
+    private async Task<KeyspaceBackup> CopyRowsAsync(
+        ulong cluster, KeyspaceSettings keyspace, RowCopy copy, bool usesEarlier, CancellationToken stop)
+    {
+        string name = keyspace.Name;
+        PackedKeyspace? earlier = usesEarlier ? await _earlier!.FindRowsAsync(name, stop) : null;
+        ulong generation = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+        _generations.Add(generation);
+        _files.AddRange([PackList.NameOf(_id, name), BackupShelf.DumpOf(_id, name)]);
+        (BackupFile map, BackupChunks rows) = await copy.WriteAsync(_id, name, generation, earlier);
+        if (copy.HasFoundDamage)
+        {
+            _notes.Add(
+                $"Some files of keyspace {name} in backup {earlier!.Id} were missing or unusable, so their rows were "
+                + "copied again. Check the earlier backups with 'quorate backup verify'.");
+        }
+
+        if (copy.Chunks.Count > 0)
+        {
+            await WriteFileAsync(ChunkList.NameOf(_id, name), to => ChunkList.WriteAsync(to, copy.Chunks, stop), stop);
+        }
+
+        return Describe(cluster, keyspace, copy.Headers[0], map) with { Rows = rows };
+    }
+
+    // The stored dump decides which chunks the backup needs. A comparison has listed them already.
     private async Task<KeyspaceBackup> WriteChunksAsync(
         KeyspaceBackup keyspace, IChunkSource source, Action<long> report, CancellationToken stop)
     {
         string name = BackupShelf.DumpOf(_id, keyspace.Settings.Name);
         string list = ChunkList.NameOf(_id, keyspace.Settings.Name);
-        using (var file = DumpFile.Open(
-            await _store.OpenAsync(name, stop), keyspace.File, BackupShelf.PathOf(_store, name),
-            _ => stop.ThrowIfCancellationRequested()))
+        if (keyspace.Rows is null)
         {
+            using var file = DumpFile.Open(
+                await _store.OpenAsync(name, stop), keyspace.File, BackupShelf.PathOf(_store, name),
+                _ => stop.ThrowIfCancellationRequested());
             await WriteFileAsync(list, to => ChunkList.WriteAsync(to, file.Dump.ListChunks(source.Layout), stop), stop);
         }
+        else if (!_files.Contains(list)) { return keyspace; }
 
-        BackupChunks chunks =
-            await new ChunkPool(_store).FillAsync(list, source, bytes => report(keyspace.File.Bytes + bytes), stop);
+        var pool = new ChunkPool(_store) { LastBackup = await _earlier!.FindEndAsync(keyspace.Settings.Name, stop) };
+        BackupChunks chunks = await pool.FillAsync(list, source, bytes => report(keyspace.Bytes + bytes), stop);
         return keyspace with { Chunks = chunks };
     }
 
@@ -237,12 +296,31 @@ internal sealed class ClusterBackup
         return _store.WriteAsync(name, write, stop);
     }
 
+    // Deletes the links in a folder of this backup, and its new packs in the pool's folder of the same name.
+    private async Task DiscardPacksAsync(string folder, CancellationToken stop)
+    {
+        IAsyncEnumerable<StoredFile> pooled = _store.ListAsync(ChunkPool.Folder + folder[_id.Length..], stop)
+            .Where(file => Pack.Parse(file.Name) is { } pack && _generations.Contains(pack.Generation));
+        foreach (StoredFile file in await _store.ListAsync(folder, stop).Concat(pooled).ToListAsync(stop))
+        {
+            await _store.DeleteAsync(file.Name, stop);
+        }
+    }
+
     private async Task DiscardAsync()
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(10), _source.Clock);
         try
         {
-            foreach (string name in Enumerable.Reverse(_files)) { await _store.DeleteAsync(name, limit.Token); }
+            foreach (string name in Enumerable.Reverse(_files))
+            {
+                if (name.EndsWith(PackList.Suffix, StringComparison.Ordinal))
+                {
+                    await DiscardPacksAsync(Path.ChangeExtension(name, PackList.FolderSuffix), limit.Token);
+                }
+
+                await _store.DeleteAsync(name, limit.Token);
+            }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or OperationCanceledException)
         {

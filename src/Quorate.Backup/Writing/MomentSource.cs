@@ -21,6 +21,9 @@ internal interface IMomentViews : IAsyncDisposable
 {
     /// <summary>Works like <see cref="IBackupSource.DumpAsync"/>, but only once for each keyspace.</summary>
     Task DumpAsync(KeyspaceSettings keyspace, Stream to, CancellationToken stop);
+
+    /// <inheritdoc cref="IBackupSource.Compare"/>
+    IRowSource? Compare(KeyspaceSettings keyspace, CancellationToken stop) => null;
 }
 
 /// <summary>The cluster cannot pin a moment until all its members are upgraded.</summary>
@@ -111,6 +114,9 @@ internal sealed class MomentSource : IBackupSource, IAsyncDisposable
     /// <inheritdoc/>
     public Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop) =>
         _views!.DumpAsync(keyspace, to, stop);
+
+    /// <inheritdoc/>
+    public IRowSource? Compare(KeyspaceSettings keyspace, CancellationToken stop) => _views!.Compare(keyspace, stop);
 
     /// <summary>Lets the cluster release the views and the chunks.</summary>
     public async ValueTask DisposeAsync()

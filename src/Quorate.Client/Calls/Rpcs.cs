@@ -202,6 +202,10 @@ internal static class Rpcs
     public static Rpc<ChunkReadRequest, ChunkResponse> ReadChunks { get; } =
         new("restorepb.Restores", "ReadChunks", ChunkResponse.Parser);
 
+    /// <summary>Compares pinned views with the rows of a backup.</summary>
+    public static Rpc<CompareRowsRequest, CompareRowsResponse> CompareRows { get; } =
+        new("restorepb.Restores", "CompareRows", CompareRowsResponse.Parser);
+
     /// <summary>Carries a connection in a keyspace's own protocol.</summary>
     public static Rpc<SeedConnectRequest, SeedConnectResponse> SeedConnect { get; } =
         new("seedpb.Seeds", "Connect", SeedConnectResponse.Parser);

@@ -72,6 +72,9 @@ public interface ICursor : IDisposable
     /// <summary>The head of that value; valid until it moves.</summary>
     ValueHead Head => new(Value);
 
+    /// <summary>The <see cref="RowHash.OfValue"/> of that value. The engine seldom reads a value file for it.</summary>
+    ulong ValueHash => RowHash.OfValue(Value);
+
     /// <summary>Moves to the first key. False if there is none.</summary>
     bool SeekFirst();
 
@@ -105,6 +108,18 @@ public interface IReadView : IStoreReader, IDisposable
 
     /// <summary>True while much of what is looked up comes from the disk: then it pays to <see cref="IStoreReader.PrefetchFor"/> it.</summary>
     bool ReadsDisk => false;
+
+    /// <summary>Replaces the notes that the store keeps in memory about the contents of key ranges.</summary>
+    /// <param name="ranges">In ascending order, from the empty key on. Each range ends where the next begins.</param>
+    void KeepNotes(IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges)
+    {
+    }
+
+    /// <summary>
+    /// Returns the note that an earlier view has left for exactly this range, or null if the range may have been
+    /// written between the two views. A row that a compaction filter drops does not count as written.
+    /// </summary>
+    UInt128? FindNote(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => null;
 
     /// <summary>Disposes of the view and lets the object serve another reader, perhaps at once. Only for who alone knows it, and never touches it again.</summary>
     void GiveBack() => Dispose();

@@ -69,6 +69,7 @@ internal static class AuditedRpcs
         ["/transactionpb.Transactions/Settle"] = "transaction-settle",
         ["/transactionpb.Transactions/Reopen"] = "transaction-reopen",
         ["/transactionpb.Transactions/PinMoment"] = "backup-together",
+        ["/restorepb.Restores/CompareRows"] = "snapshot",
         ["/restorepb.Restores/ReadChunks"] = "backup-chunks",
         ["/seedpb.Seeds/Connect"] = "seed-connect",
         ["/restorepb.Restores/Begin"] = "restore-begin",

@@ -6,7 +6,11 @@ namespace Quorate.Rpc.Transactions;
 /// <summary>A view that waits to be dumped.</summary>
 /// <param name="View">The view.</param>
 /// <param name="Header">The header of its dump.</param>
-internal sealed record PinnedView(IReadView View, DumpHeader Header);
+internal sealed record PinnedView(IReadView View, DumpHeader Header)
+{
+    /// <summary>The state of its comparison with a backup, once that has begun.</summary>
+    public DumpComparer? Comparer { get; set; }
+}
 
 /// <summary>
 /// The views that this member keeps for backups as of one moment. They are released when their lease ends, because the
@@ -50,6 +54,17 @@ internal sealed class PinnedViews(TimeProvider time) : IDisposable
         {
             return _pins.TryGetValue(pin, out var held) && held.Views.Remove(shard, out PinnedView? view) ? view : null;
         }
+    }
+
+    /// <summary>Takes a view back, or disposes of it if its pin was released meanwhile.</summary>
+    public void Return(ulong pin, PinnedView view)
+    {
+        lock (_gate)
+        {
+            if (_pins.TryGetValue(pin, out var held) && held.Views.TryAdd(view.Header.Shard, view)) { return; }
+        }
+
+        view.View.Dispose();
     }
 
     /// <summary>Begins the lease of a pin again.</summary>

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Collections.Immutable;
 using Google.Protobuf;
 using Quorate.Core;
@@ -81,6 +82,36 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
         return answer.Outcome == RequestOutcome.Done;
     }
 
+    /// <summary>Asks the comparer of a view on any member. Returns false unless the whole answer came.</summary>
+    public async Task<bool> CompareAsync(CompareRowsRequest request, ByteWriter answer, CancellationToken stop)
+    {
+        var question = new ShardQuestion
+        {
+            Action = ShardQuestion.Types.Action.Compare,
+            Pin = request.Pin,
+            Shard = request.Shard,
+            Comparison = request.Question,
+        };
+        if (request.Member == node.Node.Value) { await CompareHereAsync(question, answer, stop).ConfigureAwait(false); }
+        else
+        {
+            if (node.ShardCalls is not { } others) { return false; }
+            ShardRequest call = RequestOf(ShardRequest.NoShard, question) with { Take = TakeAsync };
+            ProposeResult result = await others.AskMemberAsync(new(request.Member), call, stop).ConfigureAwait(false);
+            if (result.Outcome != RequestOutcome.Done) { return false; }
+        }
+
+        if (answer.Written is not [.., 1]) { return false; }
+        answer.Truncate(answer.Length - 1);
+        return true;
+
+        ValueTask TakeAsync(ReadOnlyMemory<byte> piece)
+        {
+            answer.Raw(piece.Span);
+            return ValueTask.CompletedTask;
+        }
+    }
+
     /// <summary>Answers a question about a replica or a pin of this member.</summary>
     public async ValueTask<ShardAnswer> AnswerAsync(ShardQuestion question, CancellationToken stop)
     {
@@ -102,6 +133,8 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
                 {
                     Rest = to => GroupDump.SendAsync(node, pinned.View, pinned.Header, kind, to, stop),
                 };
+            case ShardQuestion.Types.Action.Compare:
+                return new(RequestOutcome.Done, default) { Rest = to => CompareHereAsync(question, to, stop) };
             default:
                 return new(RequestOutcome.NoShard, default);
         }
@@ -118,6 +151,33 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
         Permanent = gate.Until == long.MaxValue,
         ChangedIndex = gate.ChangedIn.Value,
     };
+
+    // It reads from disk, so it leaves the connection's thread. A last byte of 1 marks the answer as complete.
+    private Task CompareHereAsync(ShardQuestion question, IBufferWriter<byte> answer, CancellationToken stop) =>
+        Task.Run(() => answer.Write([TryCompare(question, answer) ? (byte)1 : (byte)0]), stop);
+
+    private bool TryCompare(ShardQuestion question, IBufferWriter<byte> answer)
+    {
+        if (pins.Take(question.Pin, new(question.Shard)) is not { } pinned) { return false; }
+        bool isKept = false;
+        try
+        {
+            pinned.Comparer ??= new(pinned.View, pinned.Header, catalog.Find(pinned.Header.Machine)!.Dumps);
+            pinned.Comparer.Answer(question.Comparison.Span, answer);
+            isKept = question.Comparison.Span is not [(byte)CompareStep.End];
+            return true;
+        }
+        catch (Exception e) when (e is CorruptFileException or DiskException or InvalidDataException)
+        {
+            if (e is CorruptFileException damage) { node.Damaged(pinned.Header.Shard, damage); }
+            return false;
+        }
+        finally
+        {
+            if (isKept) { pins.Return(question.Pin, pinned); }
+            else { pinned.View.Dispose(); }
+        }
+    }
 
     private async ValueTask<ShardTransactions?> ReadAsync(ShardQuestion question, CancellationToken stop)
     {

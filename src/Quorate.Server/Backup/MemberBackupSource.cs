@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.IO.Pipelines;
 using System.Runtime.ExceptionServices;
+using Google.Protobuf;
 using Quorate.Admin;
 using Quorate.Core;
 using Quorate.Doors.Common;
@@ -177,7 +178,31 @@ internal sealed class MemberBackupSource(INodeClient node, DoorKinds kinds, Tran
             }
         }
 
+        public IRowSource? Compare(KeyspaceSettings keyspace, CancellationToken stop) =>
+            moment.Keyspaces[keyspace.Name] is { Comparable: true } views ? new RowSource(inspector, views) : null;
+
         public ValueTask DisposeAsync() => moment.DisposeAsync();
+    }
+
+    private sealed class RowSource(ShardInspector inspector, PinnedKeyspace views) : IRowSource
+    {
+        public int Shards => views.Shards.Count;
+
+        public async Task AskAsync(int shard, ReadOnlyMemory<byte> question, ByteWriter answer, CancellationToken stop)
+        {
+            var request = new CompareRowsRequest
+            {
+                Pin = views.Pin,
+                Shard = views.Shards[shard],
+                Member = views.Members[shard],
+                Question = UnsafeByteOperations.UnsafeWrap(question),
+            };
+            if (await inspector.CompareAsync(request, answer, stop)) { return; }
+            stop.ThrowIfCancellationRequested();
+            throw new BackupInterruptedException($"the pinned view of shard {request.Shard} is gone");
+        }
+
+        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }
 
     private sealed class ChunkSource(IChunkDoor door, ShardId keyspace, IChunkLayout layout, TimeProvider clock)

@@ -1,5 +1,7 @@
 using Quorate.Checking.Checkers;
 using Quorate.Core;
+using Quorate.Rpc.Transactions;
+using Quorate.StateMachines;
 
 namespace Quorate.Simulation;
 
@@ -9,10 +11,14 @@ namespace Quorate.Simulation;
 /// </summary>
 internal sealed record BackupWorkload : SimWorkload
 {
+    /// <summary>From this seed on, tables have the hashes of values, and backups are stored and read back.</summary>
+    public const ulong FirstStoringSeed = 100_000_000;
+
     private const long LongestPauseMicros = 1_400_000;
     private const long LongestReadDelayMicros = 100_000;
 
     private readonly Dictionary<ShardId, LogIndex> _applied = [];
+    private SimBackupPlace? _place;
     private bool _isWatching;
     private int _busy;
 
@@ -93,5 +99,14 @@ internal sealed record BackupWorkload : SimWorkload
         }
 
         Bank.CheckState(cluster, backup, "in a backup", began);
+        if (cluster.Seed < FirstStoringSeed) { return; }
+
+        // Segments have 1 to 16 rows, so that many are unchanged.
+        _place ??= new(new(), DumpComparer.RowWeight << (int)(1 + (cluster.Seed % 4)));
+        foreach ((string name, List<PinnedView> views) in backup.Keyspaces)
+        {
+            string? defect = _place.BackUp(name, new(views, SimKinds.Catalog.Find(views[0].Header.Machine)!.Dumps));
+            cluster.Demand(defect is null, SimCheck.Histories, $"the stored backup of {name} is wrong: {defect}");
+        }
     }
 }

@@ -23,6 +23,9 @@ internal sealed class SimBackup(SimCluster cluster, int position, bool isOneMome
     /// <summary>The view of each shard, within the action of <see cref="TryRead"/>.</summary>
     public OrderedDictionary<ShardId, IReadView> Views { get; } = [];
 
+    /// <summary>The same views with their headers, by keyspace.</summary>
+    public OrderedDictionary<string, List<PinnedView>> Keyspaces { get; } = [];
+
     /// <summary>Searches for a moment, and calls the action when the search or the node has ended.</summary>
     public void Pin(Action ended) => Run(FindAsync, ended);
 
@@ -34,11 +37,16 @@ internal sealed class SimBackup(SimCluster cluster, int position, bool isOneMome
         bool isComplete = _isPinned;
         foreach (PinnedKeyspace keyspace in _moments.SelectMany(static moment => moment.Keyspaces.Values))
         {
+            Keyspaces[keyspace.Name] = [];
             foreach ((ulong shard, ulong member) in keyspace.Shards.Zip(keyspace.Members))
             {
                 PinnedView? pinned = servers[(int)member - 1].Pins?.Take(keyspace.Pin, new(shard));
                 if (pinned is null) { isComplete = false; }
-                else { Views[new(shard)] = pinned.View; }
+                else
+                {
+                    Views[new(shard)] = pinned.View;
+                    Keyspaces[keyspace.Name].Add(pinned);
+                }
             }
         }
 

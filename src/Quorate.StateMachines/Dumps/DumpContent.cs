@@ -18,7 +18,17 @@ public abstract class DumpContent
     /// <summary>The records of such a dump.</summary>
     /// <param name="view">The same state. Kept until the records are disposed of.</param>
     /// <param name="header">As described.</param>
-    public abstract IDumpRecords Records(IReadView view, DumpHeader header);
+    public IDumpRecords Records(IReadView view, DumpHeader header) => Records(view, header, default, default);
+
+    /// <summary>The records of a full dump within [lower, upper), in key order. An empty bound is none.</summary>
+    public abstract IDumpRecords Records(
+        IReadView view, DumpHeader header, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper);
+
+    /// <summary>
+    /// Writes all state that decides whether a dump has a row, except for <see cref="IDumpRecords.DependentRows"/>.
+    /// While these bytes stay the same, a backup assumes that a range without writes has the same records.
+    /// </summary>
+    public abstract void DescribeFilter(IReadView view, DumpHeader header, ByteWriter state);
 
     /// <summary>Begins to fill a store.</summary>
     /// <param name="store">Empty.</param>
@@ -47,6 +57,15 @@ public interface IDumpRecords : IDisposable
 
     /// <summary>The record's value. Valid until the next move.</summary>
     ReadOnlySpan<byte> Value { get; }
+
+    /// <inheritdoc cref="ICursor.Head"/>
+    ValueHead Head => new(Value);
+
+    /// <inheritdoc cref="ICursor.ValueHash"/>
+    ulong ValueHash => RowHash.OfValue(Value);
+
+    /// <summary>Counts the rows so far that were included or left out because of other rows or the clock.</summary>
+    long DependentRows => 0;
 
     /// <summary>Moves to the next record, at first to the first one. False at the end.</summary>
     bool MoveNext();

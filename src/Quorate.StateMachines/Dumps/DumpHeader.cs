@@ -171,7 +171,8 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
         ? number
         : 0;
 
-    internal void Write(ByteWriter writer)
+    /// <summary>Writes the header as a dump has it.</summary>
+    public void Write(ByteWriter writer)
     {
         writer.U8(IsPlain ? DumpFrame.Format : Group == default ? DumpFrame.FormatOfKinds : DumpFrame.FormatOfGroups);
         writer.U64(Cluster);
@@ -187,8 +188,8 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
         foreach (int number in (ReadOnlySpan<int>)[Group.Number, Group.Count, Group.Slots.First, Group.Slots.Last]) { writer.VarUInt((ulong)number); }
     }
 
-    // Null if it is malformed.
-    internal static DumpHeader? Read(ReadOnlySpan<byte> bytes)
+    /// <summary>Reads what <see cref="Write"/> wrote. Returns null if it is malformed.</summary>
+    public static DumpHeader? Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
         byte format = reader.U8();

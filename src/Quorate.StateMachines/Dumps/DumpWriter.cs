@@ -28,6 +28,9 @@ public sealed class DumpWriter : IDisposable
     /// <summary>Begins a dump without records, which stands in for a shard whose data is lost.</summary>
     public DumpWriter(DumpHeader header) => Header = header;
 
+    /// <summary>Begins a dump of records, which this object disposes of.</summary>
+    public DumpWriter(DumpHeader header, IDumpRecords records) => (Header, _records) = (header, records);
+
     private enum Stage
     {
         Header,

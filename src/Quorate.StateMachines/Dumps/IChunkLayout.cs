@@ -49,6 +49,9 @@ public readonly record struct ExternalChunk(
 /// <summary>Describes to backups and restores how the records of a kind refer to chunks in its volumes.</summary>
 public interface IChunkLayout
 {
+    /// <summary>False if a record with this key has no chunks, whatever its value is.</summary>
+    bool MayHaveChunks(ReadOnlySpan<byte> key);
+
     /// <summary>Lists the chunks of a well-formed record. No other record lists the same ones.</summary>
     ImmutableArray<ExternalChunk> ChunksOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 

@@ -42,7 +42,13 @@ internal sealed class RecordDumpContent(
     }
 
     /// <inheritdoc/>
-    public override IDumpRecords Records(IReadView view, DumpHeader header) => new Source(view.OpenCursor([1], default), header.Group, slots);
+    public override IDumpRecords Records(
+        IReadView view, DumpHeader header, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
+        new Source(view.OpenCursor(lower is [> 0, ..] ? lower : [1], upper), header.Group, slots);
+
+    /// <inheritdoc/>
+    public override void DescribeFilter(IReadView view, DumpHeader header, ByteWriter state) =>
+        state.VarInt(header.Group == default ? -1 : header.Group.Slots.Last);
 
     /// <inheritdoc/>
     public override KeyspaceImport Import(IStoreWriter store, long last) => new Importing(store, completeImport);
@@ -54,6 +60,10 @@ internal sealed class RecordDumpContent(
         public ReadOnlySpan<byte> Key => records.Key;
 
         public ReadOnlySpan<byte> Value => records.Value;
+
+        public ValueHead Head => records.Head;
+
+        public ulong ValueHash => records.ValueHash;
 
         public bool MoveNext()
         {

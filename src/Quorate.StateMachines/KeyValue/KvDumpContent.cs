@@ -35,7 +35,13 @@ public sealed class KvDumpContent : DumpContent
     }
 
     /// <inheritdoc/>
-    public override IDumpRecords Records(IReadView view, DumpHeader header) => new Source(view, header);
+    public override IDumpRecords Records(
+        IReadView view, DumpHeader header, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
+        new Source(view, header, lower, upper);
+
+    /// <inheritdoc/>
+    public override void DescribeFilter(IReadView view, DumpHeader header, ByteWriter state) =>
+        state.VarInt(header.Compacted);
 
     /// <inheritdoc/>
     public override KeyspaceImport Import(IStoreWriter store, long last) => new KvImport(store, last);
@@ -76,12 +82,13 @@ public sealed class KvDumpContent : DumpContent
         private readonly ICursor _versions;
         private readonly ICursor _others;
         private readonly KvCompactionFilter _visible;
+        private readonly bool _mayBeginWithinKey;
         private byte[] _changed = new byte[256];
         private int _changedLength;
         private bool _hasBegun;
         private bool _isBehindVersions;
 
-        public Source(IReadView view, DumpHeader header)
+        public Source(IReadView view, DumpHeader header, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
         {
             _view = view;
             _header = header;
@@ -90,19 +97,32 @@ public sealed class KvDumpContent : DumpContent
             Span<byte> end = stackalloc byte[ChangeKeys.Length];
             ChangeKeys.Write(header.Since + 1, sub: 0, from);
             ChangeKeys.Write(header.Revision + 1, sub: 0, end);
-            _versions = header.IsIncrement ? view.OpenCursor(from, end) : view.OpenCursor([VersionKeys.Kind], VersionKeys.AfterAll);
-            _others = view.OpenCursor([ChangeKeys.Kind + 1], default);
+            bool endsEarly = upper is [<= VersionKeys.Kind, ..];
+            _versions = header.IsIncrement ? view.OpenCursor(from, end) : view.OpenCursor(
+                lower is [>= VersionKeys.Kind, ..] ? lower : [VersionKeys.Kind],
+                endsEarly ? upper : VersionKeys.AfterAll);
+            _others = view.OpenCursor(lower is [> ChangeKeys.Kind, ..] ? lower : [ChangeKeys.Kind + 1], upper);
+            _mayBeginWithinKey = lower is [VersionKeys.Kind, ..];
         }
 
         public ReadOnlySpan<byte> Key => _isBehindVersions ? _others.Key : _header.IsIncrement ? _changed.AsSpan(0, _changedLength) : _versions.Key;
 
         public ReadOnlySpan<byte> Value => _isBehindVersions ? _others.Value : _header.IsIncrement ? ValueOfChanged() : _versions.Value;
 
+        public ValueHead Head => _header.IsIncrement ? new(Value) : Current.Head;
+
+        public ulong ValueHash => _header.IsIncrement ? RowHash.OfValue(Value) : Current.ValueHash;
+
+        public long DependentRows { get; private set; }
+
+        private ICursor Current => _isBehindVersions ? _others : _versions;
+
         public bool MoveNext()
         {
             while (!_isBehindVersions)
             {
                 bool isValid = _hasBegun ? _versions.Next() : _versions.SeekFirst();
+                if (isValid && !_hasBegun && _mayBeginWithinKey) { ShowNewerVersion(); }
                 _hasBegun = true;
                 if (!isValid) { (_isBehindVersions, _hasBegun) = (true, false); }
                 else if (_header.IsIncrement)
@@ -110,7 +130,8 @@ public sealed class KvDumpContent : DumpContent
                     FindChanged();
                     return true;
                 }
-                else if (VersionKeys.Revision(_versions.Key) <= _header.Revision && _visible.Keep(_versions.Key, _versions.Value, isBottommost: true)) { return true; }
+                else if (VersionKeys.Revision(_versions.Key) > _header.Revision) { DependentRows++; }
+                else if (_visible.Keep(_versions.Key, _versions.Head.Bytes, isBottommost: true)) { return true; }
             }
 
             bool isThere = _hasBegun ? _others.Next() : _others.SeekFirst();
@@ -123,6 +144,13 @@ public sealed class KvDumpContent : DumpContent
         {
             _versions.Dispose();
             _others.Dispose();
+        }
+
+        // The filter must know whether a version before the range hides the first ones within it.
+        private void ShowNewerVersion()
+        {
+            using ICursor newer = _view.OpenCursor(VersionKeys.Prefix(_versions.Key), _versions.Key);
+            if (newer.SeekLast()) { _visible.Keep(newer.Key, newer.Head.Bytes, isBottommost: true); }
         }
 
         // The version that a change stands for.

@@ -12,6 +12,12 @@ internal sealed record EngineContext(IFileSystem Files, string Directory, Engine
     // False while a member may run a release that cannot read tables with heads.
     public bool SeparatesLargeValues { get; init; }
 
+    public RangeNotes Notes { get; } = new();
+
+    // What the pointer to a value stores; 0 for nothing. Hashes need the same feature level as heads.
+    public ulong HashOf(ReadOnlySpan<byte> value) =>
+        SeparatesLargeValues && Options.HashesValues ? RowHash.OfValue(value) : 0;
+
     // The length of the head, if the value goes to a value file as a large one.
     public int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         SeparatesLargeValues && value.Length >= Options.LargeValueBytes ? Keys.HeadLength?.Invoke(key, value) : null;
@@ -38,10 +44,12 @@ internal sealed record TableChange(
 internal sealed class FlushJob : EngineJob
 {
     private readonly MemTable _memTable;
+    private readonly RangeNotes _notes;
 
     public FlushJob(EngineContext context, MemTable memTable, LogPosition position, ulong number)
     {
         _memTable = memTable;
+        _notes = context.Notes;
         Position = position;
         Outputs = new(context, level: 0, number, reserved: 1);
         memTable.Acquire();
@@ -59,7 +67,15 @@ internal sealed class FlushJob : EngineJob
         {
             Outputs.Ranges = _memTable.ReadRanges();
             var cursor = new MemTableCursor(_memTable, ulong.MaxValue);
-            for (cursor.SeekFirst(); cursor.IsValid; cursor.Next()) { Outputs.Add(cursor, isDeleted: false); }
+            LastWrites writes = _notes.BeginFlush();
+            for (cursor.SeekFirst(); cursor.IsValid; cursor.Next())
+            {
+                Outputs.Add(cursor, isDeleted: false);
+                writes.Add(cursor.Key, cursor.Sequence);
+            }
+
+            _memTable.AddRangesTo(writes);
+            _notes.EndFlush(writes);
             Outputs.Finish();
         }
         catch

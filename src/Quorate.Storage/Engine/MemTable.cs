@@ -73,6 +73,8 @@ internal sealed unsafe class MemTable : Shared
 
     public static bool IsTombstone(byte* node) => ((Header*)node)->ValueLength < 0;
 
+    public static ulong Sequence(byte* node) => ((Header*)node)->Sequence;
+
     // True if the node has a smaller key, or a newer version of this one.
     public static bool IsBefore(byte* node, ReadOnlySpan<byte> key, ulong sequence)
     {
@@ -207,6 +209,25 @@ internal sealed unsafe class MemTable : Shared
         return KeyRanges.Join(found);
     }
 
+    // Records the deleted ranges with their sequence numbers.
+    public void AddRangesTo(LastWrites writes)
+    {
+        if (_deleted is not { Ranges: var ranges }) { return; }
+        for (byte* range = ranges.First(ulong.MaxValue); range != null; range = Next(range))
+        {
+            writes.Add(Key(range), Value(range), Sequence(range));
+        }
+    }
+
+    // True if a key within the bounds was written or deleted after one sequence number, and up to another.
+    public bool HasWrites(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong after, ulong sequence)
+    {
+        if (lower.IsEmpty) { lower = [0]; }
+        return HasNewer(FirstFrom(lower, sequence), upper, after, sequence)
+            || (_deleted is { Ranges: var ranges }
+                && ranges.HasNewer(ranges.RangeFrom(lower, sequence), upper, after, sequence));
+    }
+
     // False if no key has the prefix with this BloomFilter.Hash.
     public bool MayContain(ulong hash)
     {
@@ -268,6 +289,17 @@ internal sealed unsafe class MemTable : Shared
 
     // Three bits, which the low bits of the hash choose; the high ones choose the word.
     private static ulong BitsOf(ulong hash) => unchecked((1UL << (int)(hash & 63)) | (1UL << (int)((hash >> 6) & 63)) | (1UL << (int)((hash >> 12) & 63)));
+
+    private bool HasNewer(byte* node, ReadOnlySpan<byte> upper, ulong after, ulong sequence)
+    {
+        while (node != null && (upper.IsEmpty || Key(node).SequenceCompareTo(upper) < 0))
+        {
+            if (Sequence(node) > after) { return true; }
+            node = FirstAfter(node, sequence);
+        }
+
+        return false;
+    }
 
     private void AddToFilter(ReadOnlySpan<nint> nodes)
     {
@@ -394,6 +426,8 @@ internal sealed unsafe class MemTableCursor(MemTable table, ulong sequence, bool
     public override ReadOnlySpan<byte> Value => MemTable.Value(_node);
 
     public override bool IsTombstone => MemTable.IsTombstone(_node);
+
+    public ulong Sequence => MemTable.Sequence(_node);
 
     public override void SeekFirst() => _node = table.First(sequence);
 

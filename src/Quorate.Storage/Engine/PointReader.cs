@@ -355,6 +355,8 @@ internal sealed class PointReaders(EngineContext context)
 
     public ReadCounter? Counter { get; } = context.Options.Counter;
 
+    public RangeNotes Notes => context.Notes;
+
     public bool ReadsDisk => context.Cache.IsThirsty && context.Files.ReadsWait;
 
     /// <summary>Lets go of them: nobody reads.</summary>

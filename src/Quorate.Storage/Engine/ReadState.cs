@@ -152,6 +152,11 @@ internal sealed class ReadView(PointReaders readers) : IReadView
         if (_records is { } records) { Reader.Prefetch(records, key); }
     }
 
+    public void KeepNotes(IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges) => readers.Notes.Keep(ranges, _sequence);
+
+    public UInt128? FindNote(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
+        readers.Notes.Find(State, _sequence, lower, upper);
+
     public void Dispose()
     {
         ReadState? held = _state;

@@ -10,6 +10,9 @@ namespace Quorate.Storage.Engine;
 /// <param name="LargeLength">The uncompressed length of a large value; 0 for a bulk value.</param>
 internal readonly record struct ValuePlace(ulong File, long Offset, int Length, int LargeLength = 0)
 {
+    // The RowHash.OfValue of the uncompressed value; 0 if the pointer has none.
+    public ulong Hash { get; init; }
+
     public bool IsNone => Length == 0;
 
     // A large value has a head in the table, may be compressed, and is cached. A bulk value has none of that.
@@ -24,6 +27,12 @@ internal readonly record struct ValuePlace(ulong File, long Offset, int Length, 
 
     public void Write(ByteWriter writer, ReadOnlySpan<byte> head)
     {
+        if (Hash != 0)
+        {
+            writer.U8(0); // No file has this number.
+            writer.U64(Hash);
+        }
+
         writer.VarUInt(File);
         writer.VarUInt((ulong)Offset);
         writer.VarUInt((ulong)Length);
@@ -35,14 +44,15 @@ internal readonly record struct ValuePlace(ulong File, long Offset, int Length, 
     public static bool TryRead(ReadOnlySpan<byte> bytes, out ValuePlace place, out ReadOnlySpan<byte> head)
     {
         var reader = new ByteReader(bytes);
-        ulong file = reader.VarUInt();
+        (ulong file, ulong hash) = (reader.VarUInt(), 0);
+        if (file == 0) { (hash, file) = (reader.U64(), reader.VarUInt()); }
         ulong offset = reader.VarUInt();
         int length = reader.Count(BlockBuilder.Elsewhere - 1);
         int large = reader.AtEnd ? 0 : length + reader.Count(BlockBuilder.Elsewhere - 1);
         head = reader.Raw(reader.Remaining);
         bool isPlace = !reader.Failed && length > 0 && offset <= long.MaxValue / 2
             && head.Length <= large && large <= StoredBlock.MostOfOneByte * length;
-        place = isPlace ? new(file, (long)offset, length, large) : default;
+        place = isPlace ? new(file, (long)offset, length, large) { Hash = hash } : default;
         return isPlace;
     }
 }

@@ -32,6 +32,11 @@ internal static class BackupCommand
         {
             Description = "Like --all, but fail instead of writing a backup that is not as of one moment.",
         };
+        var full = new Option<bool>("--full")
+        {
+            Description = "With --all or --together, write each keyspace as one snapshot file, which shares no rows "
+                + "with other backups. Default: copy only what has changed.",
+        };
         var only = new Option<string[]>("--only")
         {
             Description = "With --all or --together, include only this keyspace and default. Repeat the flag for each "
@@ -56,14 +61,15 @@ internal static class BackupCommand
         EndpointsOption endpoints = Common.Endpoints();
         var verb = new Verb(
             "backup",
-            "Back up a running cluster, or one of its keyspaces. With --all, each backup is full and contains the "
-            + "whole cluster. Without it, the first backup of the keyspace is full, and later ones are incremental. "
+            "Back up a running cluster, or one of its keyspaces. With --all, each backup restores the whole cluster, "
+            + "and copies only what has changed. Without it, the first backup of the keyspace is full, and later ones "
+            + "are incremental. "
             + "Existing backups are never changed. If a run is interrupted, run it again.",
             "quorate backup --all --to ./backups", "quorate backup --to ./backups-default --every 10m",
             "quorate backup list ./backups", "quorate backup verify ./backups")
         {
-            to, all, together, every, only, exclude, logins, keyOptions, unencrypted, endpoints, List(), Verify(),
-            Prune(), Export(), ScheduleCommand.Create(),
+            to, all, together, full, every, only, exclude, logins, keyOptions, unencrypted, endpoints, List(),
+            Verify(), Prune(), Export(), ScheduleCommand.Create(),
         };
         verb.SetAction(async (parsed, stop) =>
         {
@@ -82,6 +88,11 @@ internal static class BackupCommand
             {
                 throw new CliException(
                     ExitCode.Usage, "--exclude needs --all, and cannot name default, which has the cluster's users.");
+            }
+
+            if (parsed.GetValue(full) && !isCluster)
+            {
+                throw new CliException(ExitCode.Usage, "--full needs --all or --together.");
             }
 
             BackupKeys keys = keyOptions.Read(parsed, Places.IsRemote(place) ? null : place);
@@ -116,6 +127,7 @@ internal static class BackupCommand
                     QuorumAdvice.FindLossAsync, excluded, named)
                 {
                     RefusesEncrypted = keys.Current is null && !allowsUnencrypted,
+                    IsFull = parsed.GetValue(full),
                 };
             }
         });
@@ -339,9 +351,9 @@ internal static class BackupCommand
         var keyOptions = new BackupKeyOptions();
         var verb = new Verb(
             "prune",
-            "Delete the chunks of large objects that no backup in a place needs. Run it after you delete backups. "
+            "Delete the shared rows and chunks that no backup in a place needs. Run it after you delete backups. "
             + "Other backups may run meanwhile. Exit code 3 if a backup's key is missing, 12 if its manifest or list "
-            + "of chunks is damaged.",
+            + "of shared files is damaged.",
             "quorate backup prune ./backups")
         {
             path, keyOptions,

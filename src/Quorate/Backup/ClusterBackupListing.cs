@@ -30,6 +30,11 @@ internal static class ClusterBackupListing
                 + $"{Table.Size(keyspace.Chunks.CopiedBytes)} had to be copied.");
         }
 
+        if (backup.CopiedBytes < backup.Bytes)
+        {
+            output.WriteLine($"Copied {Table.Size(backup.CopiedBytes)}. Earlier backups had the rest.");
+        }
+
         PrintNotes(backup, error);
         output.WriteLine($"Backup {backup.Id} is complete: {Summary(backup)}.");
     }
@@ -163,6 +168,13 @@ internal static class ClusterBackupListing
             try
             {
                 backup.Verify(keyspace, DoorTable.Kinds.Catalog, progress, stop);
+                if (keyspace.Rows is not null)
+                {
+                    PackedKeyspace packed =
+                        await PackedKeyspace.ReadAsync(store, id, keyspace.Settings.Name, sha256: null, stop);
+                    await packed.VerifyHashesAsync(backup.Manifest.Key, stop);
+                }
+
                 if (keyspace.Chunks is null) { continue; }
                 string list = ChunkList.NameOf(id, keyspace.Settings.Name);
                 _ = await ChunkList.ReadAsync(store, list, stop).LongCountAsync(stop);
@@ -195,6 +207,7 @@ internal static class ClusterBackupListing
         ["asOf"] = BackupChoice.TimeOf(backup).ToString("u", CultureInfo.InvariantCulture),
         ["finished"] = backup.Finished.ToString("u", CultureInfo.InvariantCulture),
         ["bytes"] = backup.Bytes,
+        ["copiedBytes"] = backup.CopiedBytes,
         ["notes"] = new JsonArray([.. backup.Notes.Select(static note => (JsonNode)note)]),
         ["keyspaces"] = new JsonArray([.. backup.Keyspaces.Select(static keyspace => new JsonObject
         {

@@ -87,7 +87,8 @@ internal static class SnapshotCommand
         {
             string file = parsed.GetValue(path)!;
             BackupKeys keys = keyOptions.Read(parsed);
-            (DumpHeader header, ulong records) = DumpFile.Verify(file, keys: keys);
+            using DumpFile dump = PackedKeyspace.OpenFile(file, keys: keys);
+            (DumpHeader header, ulong records) = dump.ReadToEnd(catalog: null);
             string? key = DumpFile.KeyIdOf(file) is { } id ? MasterKey.Format(id) : null;
             if (key is null && keys.Current is not null)
             {

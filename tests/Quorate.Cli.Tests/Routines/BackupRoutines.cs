@@ -7,13 +7,13 @@ namespace Quorate.Cli.Tests.Routines;
 public sealed class BackupRoutines : Routine
 {
     [Fact]
-    [Follows("backup.md", "Back up a cluster", "Back up S3 keyspaces", "Restore a cluster", "Restore one keyspace")]
+    [Follows("backup.md", "Back up a cluster", "Copy and delete backups", "Restore a cluster", "Restore one keyspace")]
     public async Task A_cluster_and_each_keyspace_are_restored()
     {
         await BeginAsync(Founders);
         Type("quorate keyspace create orders", "quorate kv put first kept --keyspace orders");
         Follow("Back up a cluster");
-        Follow("Back up S3 keyspaces");
+        Follow("Copy and delete backups");
         StartEmptyCluster();
         Follow("Restore a cluster");
         Machines.Lose("b");

@@ -160,7 +160,7 @@ public sealed class BackupTogetherTests
     {
         foreach (string file in Directory.GetFiles(place, "*.dump", SearchOption.AllDirectories))
         {
-            using var dump = DumpFile.Open(file);
+            using DumpFile dump = PackedKeyspace.OpenFile(file);
             while (dump.Dump.MoveNext())
             {
                 Assert.False(dump.Dump.Key is [10, ..], $"{file} has a row of tokens or transactions.");

@@ -236,7 +236,7 @@ public sealed class ConsistentBackupTests
 
         public Task<IReadOnlyList<string>> ListAsync(CancellationToken stop) => Files.ListAsync(stop);
 
-        public IAsyncEnumerable<string> ListAsync(string folder, CancellationToken stop) =>
+        public IAsyncEnumerable<StoredFile> ListAsync(string folder, CancellationToken stop) =>
             Files.ListAsync(folder, stop);
 
         public Task<Stream> OpenAsync(string name, CancellationToken stop) => Files.OpenAsync(name, stop);

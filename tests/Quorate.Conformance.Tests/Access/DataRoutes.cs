@@ -103,6 +103,7 @@ internal static class DataRoutes
         ["Restores/Write"] = (Need.ClusterRoot, "{}"),
         ["Restores/WriteChunk"] = (Need.ClusterRoot, "{}"),
         ["Seeds/Connect"] = (Need.ClusterRoot, "{}"),
+        ["Restores/CompareRows"] = (Need.Administrator, "{}"),
         ["Restores/ReadChunks"] = (Need.Administrator, "{}"),
         ["Restores/Seal"] = (Need.ClusterRoot, "{}"),
         ["Restores/Finish"] = (Need.ClusterRoot, "{}"),

@@ -129,7 +129,8 @@ public sealed class ChunkPoolTests : IDisposable
         }
     }
 
-    private ValueTask<List<string>> FilesAsync() => _store.ListAsync(ChunkPool.Folder, Stop).ToListAsync(Stop);
+    private ValueTask<List<string>> FilesAsync() =>
+        _store.ListAsync(ChunkPool.Folder, Stop).Select(static file => file.Name).ToListAsync(Stop);
 
     private sealed class Source : IChunkSource
     {
@@ -153,7 +154,7 @@ public sealed class ChunkPoolTests : IDisposable
 
         public Task<IReadOnlyList<string>> ListAsync(CancellationToken stop) => Next().ListAsync(stop);
 
-        public IAsyncEnumerable<string> ListAsync(string folder, CancellationToken stop) =>
+        public IAsyncEnumerable<StoredFile> ListAsync(string folder, CancellationToken stop) =>
             Next().ListAsync(folder, stop);
 
         public Task<Stream> OpenAsync(string name, CancellationToken stop) => Next().OpenAsync(name, stop);

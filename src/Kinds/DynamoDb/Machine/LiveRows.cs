@@ -23,4 +23,13 @@ internal sealed class LiveRows(IStoreReader store, TableHead? head = null) : ICo
         long owner = TableRows.OwnerOf(TableRows.KindOf(key) == RowKind.Feed ? value : key);
         return owner <= TableDefinition.BuiltInId || owner > _head.Revision || _owners.Contains(owner);
     }
+
+    /// <summary>Writes all state that <see cref="Keep"/> uses, except for the clock.</summary>
+    public void Describe(ByteWriter state)
+    {
+        state.VarInt(_head.Slots.First);
+        state.VarInt(_head.Slots.Last);
+        state.VarInt(_head.Revision);
+        foreach (long owner in _owners.Order()) { state.VarInt(owner); }
+    }
 }

@@ -31,8 +31,16 @@ internal sealed class TableDumps(ISlotLayout slots) : DumpContent
     public override KvRefusal Describe(IReadView view, ref DumpHeader header) => _rows.Describe(view, ref header);
 
     /// <inheritdoc/>
-    public override IDumpRecords Records(IReadView view, DumpHeader header) =>
-        new Filtered(_rows.Records(view, header), new LiveRows(view));
+    public override IDumpRecords Records(
+        IReadView view, DumpHeader header, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
+        new Filtered(_rows.Records(view, header, lower, upper), new LiveRows(view));
+
+    /// <inheritdoc/>
+    public override void DescribeFilter(IReadView view, DumpHeader header, ByteWriter state)
+    {
+        _rows.DescribeFilter(view, header, state);
+        new LiveRows(view).Describe(state);
+    }
 
     /// <inheritdoc/>
     public override KeyspaceImport Import(IStoreWriter store, long last) => _rows.Import(store, last);
@@ -89,11 +97,18 @@ internal sealed class TableDumps(ISlotLayout slots) : DumpContent
 
         public ReadOnlySpan<byte> Value => rows.Value;
 
+        public ValueHead Head => rows.Head;
+
+        public ulong ValueHash => rows.ValueHash;
+
+        public long DependentRows { get; private set; }
+
         public bool MoveNext()
         {
             while (rows.MoveNext())
             {
-                if (!SlotMarks.IsOwnRow(Key) && live.Keep(Key, Value, isBottommost: true)) { return true; }
+                if (TableRows.KindOf(Key) == RowKind.Invocation) { DependentRows++; }
+                if (!SlotMarks.IsOwnRow(Key) && live.Keep(Key, Head.Bytes, isBottommost: true)) { return true; }
             }
 
             return false;

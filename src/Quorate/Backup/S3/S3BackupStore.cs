@@ -28,15 +28,16 @@ internal sealed class S3BackupStore(S3Bucket bucket, S3Folder location) : IBacku
         // The pool may have millions of files, so the listing skips it. The character after '/' is '0'.
         const string Pool = ChunkPool.Folder + "/";
         return await ListAsync(prefix: "", after: null, stop)
-            .TakeWhile(static name => string.CompareOrdinal(name, Pool) < 0)
+            .TakeWhile(static file => string.CompareOrdinal(file.Name, Pool) < 0)
             .Concat(ListAsync(prefix: "", after: location.Prefix + ChunkPool.Folder + "0", stop))
+            .Select(static file => file.Name)
             .Where(static name => name.Split('/') is [var id, not ""]
-                && (BackupShelf.StartOf(id) is not null || name.EndsWith(ChunkList.Suffix, StringComparison.Ordinal)))
+                && (BackupShelf.StartOf(id) is not null || ChunkPruning.IsList(name)))
             .ToListAsync(stop);
     }
 
     /// <inheritdoc/>
-    public IAsyncEnumerable<string> ListAsync(string folder, CancellationToken stop) =>
+    public IAsyncEnumerable<StoredFile> ListAsync(string folder, CancellationToken stop) =>
         ListAsync(folder + "/", after: null, stop);
 
     /// <inheritdoc/>
@@ -107,7 +108,7 @@ internal sealed class S3BackupStore(S3Bucket bucket, S3Folder location) : IBacku
     }
 
     /// <inheritdoc/>
-    /// <remarks>A backup writes one file at a time, so one page lists all its uploads.</remarks>
+    /// <remarks>A backup has few open files, so one page lists all its uploads.</remarks>
     public async Task AbortUploadsAsync(string id, CancellationToken stop)
     {
         string action = $"abort the unfinished uploads in {Place}/{id}";
@@ -130,7 +131,7 @@ internal sealed class S3BackupStore(S3Bucket bucket, S3Folder location) : IBacku
     /// <inheritdoc/>
     public void Dispose() => bucket.Dispose();
 
-    private async IAsyncEnumerable<string> ListAsync(
+    private async IAsyncEnumerable<StoredFile> ListAsync(
         string prefix, string? after, [EnumeratorCancellation] CancellationToken stop)
     {
         var request = new ListObjectsV2Request
@@ -143,7 +144,13 @@ internal sealed class S3BackupStore(S3Bucket bucket, S3Folder location) : IBacku
         {
             ListObjectsV2Response page =
                 await bucket.SendAsync($"list {Place}", (s3, token) => s3.ListObjectsV2Async(request, token), stop);
-            foreach (S3Object file in page.S3Objects ?? []) { yield return file.Key[location.Prefix.Length..]; }
+            foreach (S3Object file in page.S3Objects ?? [])
+            {
+                yield return new(
+                    file.Key[location.Prefix.Length..], file.Size ?? 0,
+                    file.LastModified?.ToUniversalTime() ?? default);
+            }
+
             request.ContinuationToken = page.IsTruncated == true ? page.NextContinuationToken : null;
         }
         while (request.ContinuationToken is not null);

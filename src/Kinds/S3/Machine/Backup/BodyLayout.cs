@@ -22,6 +22,9 @@ public sealed class BodyLayout : IChunkLayout
     public static ChunkRef RefOf(ExternalChunk chunk) => new(chunk.Volume, chunk.Number, chunk.Length, chunk.Crc);
 
     /// <inheritdoc/>
+    public bool MayHaveChunks(ReadOnlySpan<byte> key) => IndexRows.KindOf(key) == RowKind.Body;
+
+    /// <inheritdoc/>
     public ImmutableArray<ExternalChunk> ChunksOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (IndexDump.BodyOf(key, value) is not { } body) { return []; }

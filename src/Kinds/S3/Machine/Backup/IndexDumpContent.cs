@@ -17,8 +17,13 @@ internal sealed class IndexDumpContent : DumpContent
     public override KvRefusal Describe(IReadView view, ref DumpHeader header) => _rows.Describe(view, ref header);
 
     /// <inheritdoc/>
-    public override IDumpRecords Records(IReadView view, DumpHeader header) =>
-        new Needed(view, _rows.Records(view, header));
+    public override IDumpRecords Records(
+        IReadView view, DumpHeader header, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
+        new Needed(view, _rows.Records(view, header, lower, upper));
+
+    /// <inheritdoc/>
+    public override void DescribeFilter(IReadView view, DumpHeader header, ByteWriter state) =>
+        _rows.DescribeFilter(view, header, state);
 
     /// <inheritdoc/>
     public override KeyspaceImport Import(IStoreWriter store, long last) => _rows.Import(store, last);
@@ -37,10 +42,17 @@ internal sealed class IndexDumpContent : DumpContent
 
         public ReadOnlySpan<byte> Value => rows.Value;
 
+        public ValueHead Head => rows.Head;
+
+        public ulong ValueHash => rows.ValueHash;
+
+        public long DependentRows { get; private set; }
+
         public bool MoveNext()
         {
             while (rows.MoveNext())
             {
+                if (IndexRows.KindOf(Key) == RowKind.Body) { DependentRows++; }
                 if (!IndexDump.IsDispensable(view, rows.Key)) { return true; }
             }
 

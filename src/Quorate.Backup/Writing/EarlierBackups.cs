@@ -1,0 +1,74 @@
+using System.Globalization;
+
+namespace Quorate.Backup;
+
+/// <summary>Finds the newest backup of each keyspace that has this cluster and the current key.</summary>
+internal sealed class EarlierBackups(IBackupStore store, ulong cluster)
+{
+    // This bounds the requests for a keyspace that no backup has.
+    private const int MaxManifests = 1000;
+
+    private readonly Dictionary<string, (string Id, KeyspaceBackup Keyspace)> _newest = [];
+    private readonly Dictionary<string, (string Id, KeyspaceBackup Keyspace)> _packed = [];
+    private Stack<string>? _unread;
+
+    /// <summary>Returns the keyspace in the newest backup that has it in packs; null if there is none.</summary>
+    /// <exception cref="InvalidDataException">Its list of packs cannot be read.</exception>
+    public async Task<PackedKeyspace?> FindRowsAsync(string keyspace, CancellationToken stop)
+    {
+        if (!await SearchAsync(_packed, keyspace, stop)) { return null; }
+        (string id, KeyspaceBackup found) = _packed[keyspace];
+        try
+        {
+            return await PackedKeyspace.ReadAsync(store, id, keyspace, found.File.Sha256, stop);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new InvalidDataException(e.Message, e);
+        }
+    }
+
+    /// <summary>When the last backup of a keyspace ended, by the store's clock; null if there is none.</summary>
+    public async Task<DateTime?> FindEndAsync(string keyspace, CancellationToken stop)
+    {
+        if (!await SearchAsync(_newest, keyspace, stop)) { return null; }
+        string id = _newest[keyspace].Id;
+        await foreach (StoredFile file in store.ListAsync(id, stop))
+        {
+            if (file.Name == BackupShelf.ManifestOf(id)) { return file.Modified; }
+        }
+
+        return null;
+    }
+
+    private async Task<bool> SearchAsync(
+        Dictionary<string, (string Id, KeyspaceBackup Keyspace)> found, string keyspace, CancellationToken stop)
+    {
+        _unread ??= new((await BackupShelf.ListAsync(store, stop)).Where(static one => one.IsComplete)
+            .Select(static one => one.Id).TakeLast(MaxManifests));
+        while (!found.ContainsKey(keyspace) && _unread.TryPop(out string? id))
+        {
+            try
+            {
+                Add(await BackupShelf.ReadAsync(store, id, stop));
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                // A backup that is damaged, archived or has another key must not prevent a new one.
+            }
+        }
+
+        return found.ContainsKey(keyspace);
+    }
+
+    private void Add(BackupManifest manifest)
+    {
+        bool isOwn = manifest.Cluster == cluster.ToString("x16", CultureInfo.InvariantCulture);
+        if (!isOwn || manifest.Key?.Id != store.Keys.Current?.Id) { return; }
+        foreach (KeyspaceBackup keyspace in manifest.Keyspaces)
+        {
+            _newest.TryAdd(keyspace.Settings.Name, (manifest.Id, keyspace));
+            if (keyspace.Rows is not null) { _packed.TryAdd(keyspace.Settings.Name, (manifest.Id, keyspace)); }
+        }
+    }
+}
