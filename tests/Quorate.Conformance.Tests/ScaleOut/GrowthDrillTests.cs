@@ -16,6 +16,7 @@ public sealed class GrowthDrillTests(ITestOutputHelper output) : IDisposable
     private const string Python = "/usr/bin/python3";
 
     private static readonly string[] Sharded = ["redis", "kafka", "dynamodb"];
+    private static readonly string[] Unsharded = ["default", "s3", "amqp"];
 
     private readonly NetworkLab _lab = new(Largest, seed: 1);
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("quorate-growth-");
@@ -56,12 +57,8 @@ public sealed class GrowthDrillTests(ITestOutputHelper output) : IDisposable
         long alone = DiskBytesOf(0);
         for (int member = 1; member < Largest; member++) { Start(member); }
         StartLoad(Remaining - 1);
-        foreach (string keyspace in Sharded) { Run($"keyspace update {keyspace} --shards 9"); }
-        foreach (string keyspace in (string[])[.. Sharded, "default", "s3", "amqp"])
-        {
-            Run($"keyspace update {keyspace} --replicas 3");
-        }
-
+        foreach (string keyspace in Sharded) { Run($"keyspace update {keyspace} --shards 12 --replicas 3"); }
+        foreach (string keyspace in Unsharded) { Run($"keyspace update {keyspace} --replicas 3"); }
         await AwaitBalanceAsync(alone);
         for (int member = Largest - 1; member >= Remaining; member--)
         {
