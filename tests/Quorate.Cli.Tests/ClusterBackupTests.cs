@@ -162,7 +162,7 @@ public sealed class ClusterBackupTests : IDisposable
             BackupManifest backup = await WriteAsync(
                 new Source { Revision = hour, Cluster = hour < 15 ? 0xC1UL : 0xC2 }, BackupShelf.NewId("a", start));
             DateTime? moment = hour == 14 ? null : start.AddSeconds(5.5);
-            byte[] bytes = (backup with { Started = start, Finished = moment ?? start.AddMinutes(1) }).Encode();
+            byte[] bytes = (backup with { Started = start, Moment = moment, Finished = start.AddMinutes(1) }).Encode();
             File.WriteAllBytes(Path.Combine(Place, BackupShelf.ManifestOf(backup.Id)), hour == 13 ? bytes[1..] : bytes);
         }
 

@@ -65,7 +65,7 @@ internal static class BackupChoice
     }
 
     // A backup that records no moment may have any write until its end.
-    private static DateTime MomentOf(BackupManifest backup) => backup.Finished;
+    private static DateTime MomentOf(BackupManifest backup) => backup.Moment ?? backup.Finished;
 
     private static List<Candidate> Before(DateTime time, List<Candidate> all, string place)
     {

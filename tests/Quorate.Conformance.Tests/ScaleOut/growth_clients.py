@@ -41,7 +41,8 @@ failures = []
 
 
 def aws(service, port):
-    return boto3.Session("drill", "drill", region_name="us-east-1").client(service, endpoint_url=f"http://{HOST}:{port}")
+    session = boto3.Session("drill", "drill", region_name="us-east-1")
+    return session.client(service, endpoint_url=f"http://{HOST}:{port}")
 
 
 class Protocol:
@@ -62,7 +63,8 @@ class Protocol:
 
     def value(self, number):
         size = self.old_bytes if self.series == OLD else self.new_bytes
-        return f"{number} " + base64.b64encode(hashlib.shake_128(self.key(number).encode()).digest(size)).decode()[:size]
+        noise = hashlib.shake_128(self.key(number).encode()).digest(size)
+        return f"{number} {base64.b64encode(noise).decode()[:size]}"
 
     def compare(self, values, count):
         found = {value if isinstance(value, str) else value.decode() for value in values if value}
