@@ -132,6 +132,7 @@ public sealed class ConversionTests
         Fill(batches: 20);
         string[] before = PartitionRows(First, slotted: false);
         First.ConvertRows();
+        Assert.InRange(First.Machine.ConvertedPercent, 50, 60);
         Assert.False(First.Machine.CanSplit(SlotRange.LowestSplit));
         Assert.Equal(FeatureLevel.FifthRelease, First.RestoreLevel);
         ShardsHarness.Restore(First);

@@ -68,7 +68,8 @@ internal sealed class Conversion
         state.Partitions.Remove(state.Store, [.. moved.Order()]);
         state.Partitions.Write(state.Store, state.Index);
         int count = _stored.Moved + moved.Count;
-        int percent = topic is null ? 100 : Math.Min(99, count * 100 / Math.Max(1, state.Head.Partitions));
+        int done = (count * 100) + (Copy?.PercentIn(state.Store) ?? 0);
+        int percent = topic is null ? 100 : Math.Min(99, done / Math.Max(1, state.Head.Partitions));
         _stored = _stored with { Moved = count, Percent = percent };
         _stored.Write(state.Store);
     }

@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Kafka.Machine.Partitions;
 
 namespace Quorate.Kafka.Machine.Shards;
 
@@ -11,6 +12,9 @@ internal sealed record PartitionCopy(uint Number, long End, int Kind = 0, long N
 {
     /// <summary>The size that counts as much as one more row.</summary>
     private const int BytesPerRow = 1024;
+
+    /// <summary>The <see cref="Kind"/> of the batches.</summary>
+    private const int Batches = 1;
 
     /// <summary>True once both numbers have the same rows.</summary>
     public bool IsComplete => Kind == StreamRows.PartitionKinds.Length;
@@ -36,6 +40,14 @@ internal sealed record PartitionCopy(uint Number, long End, int Kind = 0, long N
         while (!copy.IsComplete && budget > 0) { copy = copy.ReadRows(store, copies, ref budget); }
         foreach ((byte[] key, byte[] value) in copies) { store.Put(key, value); }
         return copy;
+    }
+
+    /// <summary>Returns the share of the offsets whose batches are copied.</summary>
+    public int PercentIn(IStoreReader store)
+    {
+        if (Kind != Batches) { return Kind < Batches ? 0 : 100; }
+        long start = Partition.Read(store, Number).Extent.Start;
+        return Next <= start ? 0 : (int)((Int128)(Next - start) * 100 / (End - start));
     }
 
     /// <summary>Deletes the rows that were copied.</summary>

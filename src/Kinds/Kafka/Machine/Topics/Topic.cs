@@ -7,7 +7,7 @@ namespace Quorate.Kafka.Machine.Topics;
 
 /// <summary>A topic.</summary>
 /// <param name="Id">Another topic of the same name has another one.</param>
-/// <param name="Partitions">The numbers of its partitions, in their order. A partition has its number for ever, and no other gets it.</param>
+/// <param name="Partitions">The numbers of its partitions. Only a conversion changes one, and none is reused.</param>
 /// <param name="Settings">What was said of it, by name; what was not has its default (<see cref="TopicSettings"/>).</param>
 public sealed record Topic(uint Id, ImmutableArray<uint> Partitions, ImmutableSortedDictionary<string, string> Settings)
 {
