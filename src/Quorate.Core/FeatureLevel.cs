@@ -169,7 +169,7 @@ public static class FeatureLevel
     /// <summary>A backup schedule can be limited to the members that have a backup key.</summary>
     public const int EncryptedSchedules = 23;
 
-    /// <summary>A learner can be a standby member, which holds a non-voting replica of every shard.</summary>
+    /// <summary>A learner can be a standby member, which holds only non-voting replicas.</summary>
     public const int StandbyMembers = 24;
 
     /// <summary>A cluster whose members all encrypt at rest requires that of new ones, and serves SSE.</summary>

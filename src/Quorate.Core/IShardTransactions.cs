@@ -28,11 +28,18 @@ public readonly record struct TransactionCounts(int Prepared, int Locks, long Re
     public Contention? Contention { get; init; }
 }
 
-/// <summary>A standby member's replicas of the other shards.</summary>
+/// <summary>A statement about a shard's state, which stays true once it is true.</summary>
+/// <param name="Applied">The shard has applied this entry.</param>
+/// <param name="Step">If it is not 0, <see cref="IShardTransactions.HasStep"/> also holds.</param>
+/// <param name="Driver">The driver of the step's attempt.</param>
+/// <param name="Sequence">The number of that attempt.</param>
+public readonly record struct ShardFact(LogIndex Applied, byte Step = 0, ulong Driver = 0, ulong Sequence = 0);
+
+/// <summary>The standby region's replicas of the other shards.</summary>
 public interface IOtherShards
 {
     /// <summary>True if a shard's replica shows the fact, or if there is no point in waiting for that.</summary>
-    bool Shows(ShardId shard, Func<IReadView, bool> fact);
+    bool Shows(ShardId shard, ShardFact fact);
 }
 
 /// <summary>What the host of a state machine needs to know about the machine's transactions.</summary>
@@ -58,6 +65,9 @@ public interface IShardTransactions
     /// <param name="store">The shard's state before the command's entry.</param>
     /// <param name="others">The other shards.</param>
     bool IsInTurn(ReadOnlySpan<byte> command, IStoreReader store, IOtherShards others);
+
+    /// <summary>True if a view of this shard shows the step that another shard waits for. Any thread.</summary>
+    bool HasStep(ShardFact fact, IReadView view);
 
     /// <summary>Refuses new parts for 2 s, unless a part is stale: then the locks would not drain anyway.</summary>
     void BeginDrain(long clock, IStoreWriter store);

@@ -64,7 +64,7 @@ public enum StandbyRole : byte
     /// <summary>It is a full member or an ordinary learner.</summary>
     None = 0,
 
-    /// <summary>It is a learner with a non-voting replica of every shard.</summary>
+    /// <summary>It is a learner whose replicas have no vote.</summary>
     Standby = 1,
 
     /// <summary>It is a standby member that a planned switch is about to promote.</summary>
@@ -168,6 +168,7 @@ public sealed class PlacementTable
             Traits = Traits,
             IsChosen = IsChosen,
             Encryption = Encryption,
+            SpreadsStandby = SpreadsStandby,
         };
 
     /// <summary>True for a standby member.</summary>
@@ -186,6 +187,7 @@ public sealed class PlacementTable
             Traits = Traits,
             IsChosen = IsChosen || shard.Copies > 0,
             Encryption = Encryption,
+            SpreadsStandby = SpreadsStandby,
         };
     }
 
@@ -196,6 +198,7 @@ public sealed class PlacementTable
         Traits = Traits,
         IsChosen = IsChosen,
         Encryption = Encryption,
+        SpreadsStandby = SpreadsStandby,
     };
 
     /// <summary>The table that gives another id next.</summary>
@@ -205,6 +208,7 @@ public sealed class PlacementTable
         Traits = Traits,
         IsChosen = IsChosen,
         Encryption = Encryption,
+        SpreadsStandby = SpreadsStandby,
     };
 
     /// <summary>The table that knows something else of members.</summary>
@@ -214,6 +218,7 @@ public sealed class PlacementTable
         Traits = traits,
         IsChosen = IsChosen,
         Encryption = Encryption,
+        SpreadsStandby = SpreadsStandby,
     };
 
     /// <summary>Which members encrypt at rest, and whether all must.</summary>
@@ -222,7 +227,13 @@ public sealed class PlacementTable
     /// <summary>The table with another state of encryption.</summary>
     public PlacementTable WithEncryption(ClusterEncryption encryption) => ReferenceEquals(encryption, Encryption)
         ? this
-        : new(_byShard, _changes) { Next = Next, Traits = Traits, IsChosen = IsChosen, Encryption = encryption };
+        : With(encryption, SpreadsStandby);
+
+    /// <summary>False while each standby member holds every shard. See <see cref="StandbyLayout"/>.</summary>
+    public bool SpreadsStandby { get; private init; }
+
+    /// <summary>The table with <see cref="SpreadsStandby"/> set.</summary>
+    public PlacementTable WithSpreadStandby() => With(Encryption, spreadsStandby: true);
 
     /// <summary>True if some shard has, or once had, a number of copies: then somebody has to choose who holds it.</summary>
     public bool IsChosen { get; private init; }
@@ -281,6 +292,15 @@ public sealed class PlacementTable
         ArgumentNullException.ThrowIfNull(earlier);
         return _changes.Since(earlier._changes);
     }
+
+    private PlacementTable With(ClusterEncryption encryption, bool spreadsStandby) => new(_byShard, _changes)
+    {
+        Next = Next,
+        Traits = Traits,
+        IsChosen = IsChosen,
+        Encryption = encryption,
+        SpreadsStandby = spreadsStandby,
+    };
 
     private ShardPlacements ServingOf(ShardPlacements shard)
     {
@@ -384,6 +404,13 @@ public abstract record PlacementChange
     /// <summary>A learner becomes a standby member. This has no effect on a full member.</summary>
     /// <param name="Node">The learner.</param>
     public sealed record StandBy(NodeId Node) : PlacementChange;
+
+    /// <summary>Sets <see cref="PlacementTable.SpreadsStandby"/> for good.</summary>
+    public sealed record SpreadStandby : PlacementChange;
+
+    /// <summary>A move among the standby members. It never takes a shard below its factor there.</summary>
+    /// <param name="Step">The move.</param>
+    public sealed record StandbyMove(Move Step) : PlacementChange;
 
     /// <summary>Begins a planned switch, in which the standby members and the full members exchange roles.</summary>
     /// <param name="To">One of the standby members. Once it is a full member, a repetition has no effect.</param>

@@ -27,6 +27,13 @@ public static class ShardLocation
         return node.PlacementMap?.IsStandby(node.Node) == true;
     }
 
+    /// <summary>Where the replicas of the standby region are, by this member's map.</summary>
+    public static StandbyLayout StandbyRegion(this INodeClient node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        return new(node.PlacementMap ?? PlacementTable.Empty, node.Keyspaces);
+    }
+
     /// <summary>True if other members hold the shard and this one does not, as far as it knows.</summary>
     public static bool SeemsElsewhere(this INodeClient node, ShardId shard)
     {

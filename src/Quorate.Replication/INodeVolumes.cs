@@ -87,6 +87,12 @@ public interface INodeVolumes
     /// <summary>The gate of an index; null unless this node's replica of it stands by.</summary>
     ChunkGate? GateOf(ShardId index) => null;
 
+    /// <summary>Tells the node how far the files of its standby replicas are behind.</summary>
+    /// <param name="lagOf">Returns a volume's seconds, or null until it was copied once. Any thread calls it.</param>
+    void MeasureCopiesWith(Func<ShardId, double?> lagOf)
+    {
+    }
+
     /// <summary>Keeps the replicas of each volume that may have files which its ledger has yet to record.</summary>
     /// <param name="hasUnrecordedFiles">Says that of a volume. Any thread calls it.</param>
     void KeepReplicasWhile(Func<ShardId, bool> hasUnrecordedFiles)

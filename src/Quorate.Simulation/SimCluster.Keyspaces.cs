@@ -197,6 +197,7 @@ public sealed partial class SimCluster : ISimState
         if (map.Keyspaces.All.Any(static one => one.Splitting is not null || one.WantedShards > 0)) { return false; }
         if (Options.PlacesCopies && (leader.Placements() is not { Plan: { Steps.IsEmpty: true, Leaders.IsEmpty: true } } || !HasVoters(leader.StatusOf(Keeper)!))) { return false; }
         if (Options.PlacesCopies && !LeaderInvariant.IsPlanFinal(this, leader.Placements()!)) { return false; }
+        if (map.Placements is { SpreadsStandby: true } && !IsSpread(leader.Placements()!)) { return false; }
         ShardId[] placed = [.. map.Keyspaces.Shards, .. map.Places(ShardId.First) ? [ShardId.First] : Array.Empty<ShardId>()];
         Dictionary<ShardId, NodeId[]> wanted = placed.ToDictionary(static shard => shard, shard => (NodeId[])[.. map.WantedOf(shard).Select(static placement => placement.Node).Order()]);
         foreach (SimNode node in Nodes.Where(node => map.Members.Any(member => member.Node == node.Id) && !node.IsLost))
@@ -216,6 +217,9 @@ public sealed partial class SimCluster : ISimState
 
         return true;
     }
+
+    private static bool IsSpread(PlacementReport report) => report.StandbySteps.IsEmpty && report.Table.All.All(
+        one => report.Standby.HoldersOf(one.Shard).Count == report.Standby.FactorOf(one.Shard));
 
     // A few of the full members vote in the cluster's own group, and all if there are no more.
     private static bool HasVoters(ShardStatus cluster)

@@ -55,6 +55,9 @@ public sealed record SimOptions
     /// <summary>True if all spares are standby members. It needs <see cref="PlacesCopies"/>.</summary>
     public bool HasStandby { get; init; }
 
+    /// <summary>True if the standby members spread the shards. Default: each holds all, as in release 4.</summary>
+    public bool SpreadsStandby { get; init; }
+
     /// <summary>So many of them, the last ones, have an etcd service that behaves as if they held none of the data: others serve what their clients ask. Default: 0.</summary>
     public int Askers { get; init; }
 
@@ -283,6 +286,7 @@ public sealed record SimOptions
                 Zone = ZoneOf(node),
                 Labels = LabelsOf(node),
                 StandsBy = HasStandby && node.Value > (ulong)Nodes,
+                SpreadsStandby = SpreadsStandby,
                 Weight = AreAlike ? 50 : 50 + (10 * (long)(node.Value % 4)),
                 ReplaceAfter = 2_500,
                 VoteAfter = 1_500,

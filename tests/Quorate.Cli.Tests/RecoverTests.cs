@@ -200,6 +200,43 @@ public sealed class RecoverTests : IAsyncDisposable
             .RefusedAsync("expects a full member");
     }
 
+    [Fact]
+    public async Task Standby_members_that_hold_different_shards_take_over_only_together()
+    {
+        await StartPairAsync(isStandby: true);
+        _running["c"] = await _servers
+            .Start("c", (SettingKeys.Join, _servers.ClientUrl("a")), (SettingKeys.Standby, "true")).ReadyAsync();
+        string[] keyspaces = ["red", "green"];
+        foreach (string keyspace in keyspaces)
+        {
+            await Eventually.HoldsAsync(() => RunAsync("a", $"keyspace create {keyspace} --replicas 1"));
+            await RunAsync("a", $"kv put key kept --keyspace {keyspace}");
+        }
+
+        await Eventually.TrueAsync(() => HeldBy("b") == 1 && HeldBy("c") == 1);
+        await ReadAllAsync("");
+        await Eventually.HoldsAsync(() => RunAsync("a", "cluster status"));
+        await StopAsync("a");
+        await ReadAllAsync(" --serializable");
+        await StopAsync("c");
+        await Eventually.HoldsAsync(async () => Assert.Contains(
+            "Cannot take over: no surviving standby member holds",
+            await RunAsync("b", "recover --dry-run", ExitCode.Precondition), StringComparison.Ordinal));
+        await RunAsync("b", "recover --dry-run --allow-partial");
+
+        await RecoverAloneAsync("c");
+        await ReadAllAsync("");
+        Assert.Equal((1, 1), (HeldBy("b"), HeldBy("c")));
+
+        int HeldBy(string member) => _running[member].Node!.Keyspaces.Shards.Count(_running[member].Node!.Shows);
+
+        Task ReadAllAsync(string flags) => Task.WhenAll(
+            from member in Names[1..]
+            from keyspace in keyspaces
+            select Eventually.HoldsAsync(async () => Assert.Contains(
+                "kept", await RunAsync(member, $"kv get key --keyspace {keyspace}{flags}"), StringComparison.Ordinal)));
+    }
+
     // A standby member keeps the list of founders, as one of the first region does on the way back.
     private async Task StartPairAsync(bool isStandby)
     {

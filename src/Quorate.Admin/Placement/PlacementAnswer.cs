@@ -59,7 +59,15 @@ internal static class PlacementAnswer
             .OrderByDescending(static group => group.IsUnavailable).ThenBy(static group => group.HasMajority)
             .ThenByDescending(static group => group.IsShort).ThenBy(static group => group.Shard.Shard)
             .Take(mostNotable).Select(group => About(group, report, keyspaceName)));
-        response.Next.AddRange(report.Plan.Steps.Select(step => new PlannedStep { Keyspace = keyspaceName(step.Shard), Shard = step.Shard.Value, Reason = WordOf(step.Reason), To = step.To.Value, From = step.From.Value, Bytes = step.Bytes }));
+        response.Next.AddRange(report.Plan.Steps.Concat(report.StandbySteps).Select(step => new PlannedStep
+        {
+            Keyspace = keyspaceName(step.Shard),
+            Shard = step.Shard.Value,
+            Reason = WordOf(step.Reason),
+            To = step.To.Value,
+            From = step.From.Value,
+            Bytes = step.Bytes,
+        }));
         response.Next.AddRange(report.Plan.Leaders.Select(step => new PlannedStep { Keyspace = keyspaceName(step.Shard), Shard = step.Shard.Value, Reason = "leader", To = step.To.Value, From = step.From.Value }));
         if (report.Nodes.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving }) <= MostCopies) { return; }
 

@@ -61,6 +61,7 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
             IsDone = plan.IsDone,
             IsTakeover = plan.IsTakeover,
             KeepsTransactions = plan.KeepsTransactions,
+            Gap = members.WithNames(plan.Gap ?? ""),
             Chunks = { chunks },
             IsBegun = isBegun,
         });
@@ -79,6 +80,7 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
         var confirmed = new RecoveryRequest([.. request.GivenUp.Select(static id => new NodeId(id))])
         {
             StartsEmpty = request.StartEmpty,
+            AllowsPartial = request.AllowPartial,
         };
         RecoveryProgress progress = await _driver.StepAsync(
             request.Survivors.Select(static id => new NodeId(id)), confirmed, call.Stop).ConfigureAwait(false);

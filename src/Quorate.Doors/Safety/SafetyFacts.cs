@@ -103,6 +103,7 @@ internal sealed record SafetyFacts(PlacementReport Placement)
     public double LagOf(NodeId standby) => Reports?.GetValueOrDefault(standby) is not { } report
         ? double.PositiveInfinity
         : Placement.Table.All.Where(shard => Placement.Keyspaces.RoleOf(shard.Shard).KeepsFiles)
+            .Where(volume => Placement.Standby.ReliesOn(standby, volume.Shard))
             .Select(volume => ReplicaOn(standby, volume.Shard)?.Lag ?? double.PositiveInfinity)
             .Append(report.StandbyLag).Max();
 

@@ -34,10 +34,24 @@ internal static class StandbySafety
                 + $"stores only one fragment; add {VerdictDraft.Count(missing, "standby member")}";
         }
 
-        long needed = facts.Placement.Held().Values.Sum(static shard => shard.Bytes);
+        StandbyLayout layout = facts.Placement.Standby;
+        string[] lacking =
+        [
+            .. facts.Placement.Table.All.Select(static one => one.Shard)
+                .Where(one => layout.HoldersOf(one).Count < layout.FactorOf(one)).Select(facts.KeyspaceOf).Distinct(),
+        ];
+        if (lacking.Length > 0)
+        {
+            yield return $"the standby region has too few replicas of {VerdictDraft.List(lacking)}; if that lasts, add "
+                + "disk space or standby members";
+        }
+
+        Dictionary<ShardId, (NodeId Leader, long Bytes)> sizes = facts.Placement.Held();
         foreach (NodeFacts member in facts.StandbyMembers)
         {
             if (member.Load is not { TotalBytes: > 0 } load) { continue; }
+            long needed =
+                sizes.Where(one => layout.HoldersOf(one.Key).Contains(member.Node)).Sum(static one => one.Value.Bytes);
             long room = load.FreeBytes + load.Shards.Sum(static held => held.Bytes);
             if (room >= needed) { continue; }
             yield return $"the standby member {facts.NameOf(member.Node)} has room for {room >> 20} MiB, but the "

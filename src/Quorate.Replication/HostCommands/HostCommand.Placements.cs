@@ -30,6 +30,13 @@ internal static partial class HostCommand
     // From FeatureLevel.RequiredEncryption on.
     private const byte EncryptsKind = 24;
 
+    // From FeatureLevel.FifthRelease on.
+    private const byte SpreadStandbyKind = 50;
+    private const byte StandbyMoveKind = 51;
+
+    /// <summary>See <see cref="PlacementChange.SpreadStandby"/>. No body.</summary>
+    public static readonly ReadOnlyMemory<byte> SpreadStandby = Begin(SpreadStandbyKind).WrittenMemory;
+
     /// <summary>From here on the map says where replicas are. No body.</summary>
     public static readonly ReadOnlyMemory<byte> BeginPlacements = Begin(BeginPlacementsKind).WrittenMemory;
 
@@ -46,7 +53,7 @@ internal static partial class HostCommand
     /// <summary>True if nothing may change the members of the cluster between this command and its entry: they are judged by where replicas are to be.</summary>
     public static bool IsPlacement(ReadOnlySpan<byte> command) =>
         command is [0, PlaceKind or MoveKind or AddVolumeKind or SiteKind or BeginSplitKind or StandByKind
-            or SwitchKind or GrowthKind, ..];
+            or SwitchKind or GrowthKind or StandbyMoveKind, ..];
 
     /// <summary>Body: shard varuint | what was known to be wanted varuint | entry varuint | members, as placements.</summary>
     public static ReadOnlyMemory<byte> ReportMembers(PlacementChange.Report report)
@@ -74,9 +81,9 @@ internal static partial class HostCommand
     }
 
     /// <summary>Body: shard varuint | what was known to be wanted varuint | to u64 | from u64.</summary>
-    public static ReadOnlyMemory<byte> Move(PlacementChange.Move change)
+    public static ReadOnlyMemory<byte> Move(PlacementChange.Move change, bool isStandby = false)
     {
-        ByteWriter command = Begin(MoveKind);
+        ByteWriter command = Begin(isStandby ? StandbyMoveKind : MoveKind);
         command.VarUInt(change.Shard.Value);
         command.VarUInt(change.WantedAt.Value);
         command.U64(change.To.Value);
@@ -139,6 +146,13 @@ internal static partial class HostCommand
             return read is PlacementChange.Move move && level >= FeatureLevel.SiteQuorums
                 ? move with { MayLeaveRegion = true }
                 : read;
+        }
+
+        if (command is [0, SpreadStandbyKind] or [0, StandbyMoveKind, ..] && level >= FeatureLevel.FifthRelease)
+        {
+            return command[1] == SpreadStandbyKind ? new PlacementChange.SpreadStandby()
+                : ReadMove(command, level) is PlacementChange.Move step ? new PlacementChange.StandbyMove(step)
+                : null;
         }
 
         if (command is [0, EncryptsKind, .. { Length: sizeof(ulong) } id] && level >= FeatureLevel.RequiredEncryption)
@@ -209,7 +223,7 @@ internal static partial class HostCommand
     private static PlacementChange? ReadMove(ReadOnlySpan<byte> command, int level)
     {
         var reader = new ByteReader(command[2..]);
-        if (command[1] == MoveKind)
+        if (command[1] is MoveKind or StandbyMoveKind)
         {
             var move = new PlacementChange.Move(new(reader.VarUInt()), new(reader.VarUInt()), To: new(reader.U64()), From: new(reader.U64()));
             return reader.AtEnd && move.To != move.From ? move : null;

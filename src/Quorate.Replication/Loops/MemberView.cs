@@ -29,6 +29,9 @@ internal sealed record MemberView(GivenUpFile GivenUp, ImmutableSortedDictionary
     /// <summary>What the member's <see cref="StandbyFile"/> says.</summary>
     public StandbyState Standby { get; init; }
 
+    /// <summary>True once a takeover has asked this standby member to seal its replicas.</summary>
+    public bool IsSealing { get; init; }
+
     /// <inheritdoc cref="NodeCore.DiskNearlyFull"/>
     public bool DiskNearlyFull { get; init; }
 

@@ -111,6 +111,10 @@ public sealed partial class ShardLoop
     /// <summary>The replica's <see cref="StandbyGate"/> waits until another shard has applied more.</summary>
     internal void AwaitOthers(ShardId shard) => Note(() => _member.Standby.Await(shard));
 
+    /// <summary>That gate waits for shards on other standby members.</summary>
+    internal void AskRegion(ShardId shard, FactQuestion[] questions) =>
+        Note(() => Array.ForEach(questions, question => _member.Standby.Questions.Ask(shard, question)));
+
     /// <summary>A replica has applied more, which the gates of a standby member may wait for.</summary>
     internal void ReopenGates()
     {

@@ -19,6 +19,9 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
     /// <summary>See <see cref="KeepReplicasWhile"/>.</summary>
     public Func<ShardId, bool> HasUnrecordedFiles { get; private set; } = static _ => false;
 
+    /// <summary>See <see cref="MeasureCopiesWith"/>.</summary>
+    public Func<ShardId, double?> CopyLagOf { get; private set; } = static _ => null;
+
     public long MoveBytesPerSecond => (node.Config.Placement ?? new()).MoveBytesPerSecond;
 
     public long ScrubBytesPerSecond => node.Config.ScrubBytesPerSecond;
@@ -44,6 +47,8 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
 
     public ChunkGate? GateOf(ShardId index) =>
         node.Peek(index) is { IsTombstoned: false, Gate: { AwaitsChunks: true } gate } ? gate.Chunks : null;
+
+    public void MeasureCopiesWith(Func<ShardId, double?> lagOf) => CopyLagOf = lagOf;
 
     public void KeepReplicasWhile(Func<ShardId, bool> hasUnrecordedFiles) => HasUnrecordedFiles = hasUnrecordedFiles;
 

@@ -107,6 +107,16 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
                 else { node.TakeoverWait.Clear(); }
                 return true;
 
+            case PeerItem.Question:
+                if (PeerFrame.ReadQuestion(body) is not { } told) { return false; }
+                node.Standby.Questions.Receive(from, told.Step, told.Question, told.Applied);
+                return true;
+
+            case PeerItem.StandbyCopies:
+                if (PeerFrame.ReadCopies(body) is not { } copies) { return false; }
+                node.Runner?.Heard(from, copies);
+                return true;
+
             case PeerItem.Load:
                 if (NodeLoad.Read(body) is not { } load) { return false; }
                 node.Runner?.Heard(from, load);

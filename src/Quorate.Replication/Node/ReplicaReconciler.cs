@@ -284,6 +284,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
                 }
 
                 if (loop.UsedOf(descriptor.Shard) is { Requests: not null } used) { created!.ContinueAfter(used); }
+                created!.Gate.BeginWithHalf();
                 node.AddReplica(created!);
                 node.Report(descriptor.Shard, "replica-created", $"replica={self} from={split.Parent.Value}");
             });

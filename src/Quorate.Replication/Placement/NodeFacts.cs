@@ -208,6 +208,10 @@ public sealed record NodeFacts(MemberTraits Traits)
     /// <summary>What it has told last; null: nothing yet.</summary>
     public NodeLoad? Load { get; init; }
 
+    /// <summary>What it has last reported about its replicas as a standby member.</summary>
+    internal IReadOnlyDictionary<ShardId, StandbyCopy> Copies { get; init; } =
+        ImmutableSortedDictionary<ShardId, StandbyCopy>.Empty;
+
     /// <summary>It is there.</summary>
     public bool IsHeard => Silence == 0;
 

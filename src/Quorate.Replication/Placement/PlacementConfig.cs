@@ -12,6 +12,9 @@ public sealed record PlacementConfig
     /// <summary>True if it becomes a standby member while it is a learner. Default: false.</summary>
     public bool StandsBy { get; init; }
 
+    /// <summary>False only in simulations of a standby region of release 4. Default: true.</summary>
+    public bool SpreadsStandby { get; init; } = true;
+
     /// <summary>True if it encrypts its data directory.</summary>
     public bool Encrypts { get; init; }
 

@@ -30,6 +30,8 @@ public sealed record PlacedGroup(ShardPlacements Shard, ImmutableArray<NodeId> V
 /// <param name="Nodes">All members.</param>
 public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFacts> Nodes)
 {
+    private readonly PlacementTable _withStandby = Table;
+
     /// <summary>The map; see <see cref="PlacementTable.Serving"/>.</summary>
     public PlacementTable Table { get; init; } = Table.Serving;
 
@@ -38,6 +40,12 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// is dear with thousands of groups.
     /// </summary>
     public PlacementPlan Plan => field ??= PlacementPlan.Make(Table, Nodes, Limits, Resting, Keyspaces);
+
+    /// <summary>Where the replicas of the standby region are.</summary>
+    public StandbyLayout Standby => new(_withStandby, Keyspaces);
+
+    /// <summary>What is to be done next in the standby region.</summary>
+    public ImmutableArray<PlacementStep> StandbySteps => new StandbyPlan(_withStandby, Nodes, Keyspaces).Make(Limits);
 
     /// <summary>The keyspaces, which show what shards are sites.</summary>
     public KeyspaceList Keyspaces { get; init; } = KeyspaceList.Empty;

@@ -11,6 +11,7 @@ namespace Quorate.Replication;
 internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 {
     private readonly SortedDictionary<NodeId, NodeLoad> _loads = [];
+    private readonly SortedDictionary<NodeId, Dictionary<ShardId, StandbyCopy>> _copies = [];
     private readonly SortedDictionary<NodeId, long> _heard = []; // The tick at which each member was there; of one that never was, since when it is known.
     private readonly SortedDictionary<ShardId, long> _resting = []; // Until which tick they keep their leader.
     private readonly SortedDictionary<ShardId, long> _splitAsked = []; // At which tick.
@@ -130,6 +131,9 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         node.Quotas.Heard(load);
     }
 
+    /// <summary>A standby member reports how far its replicas have come.</summary>
+    public void Heard(NodeId from, Dictionary<ShardId, StandbyCopy> copies) => _copies[from] = copies;
+
     /// <summary>True if a member was heard within the time of three reports.</summary>
     public bool HasHeardLately(NodeId member) =>
         node.Now - _heard.GetValueOrDefault(member, node.Now) <= 3L * config.LoadTicks;
@@ -168,6 +172,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
                     // Who is to leave and is not there brings nothing to anybody: that is known without waiting.
                     IsLost = mode == MemberMode.Leaving ? silence > 0 : config.ReplaceAfter > 0 && mode != MemberMode.Maintenance && silence >= config.ReplaceAfter,
                     Load = _loads.GetValueOrDefault(member.Node),
+                    Copies = _copies.GetValueOrDefault(member.Node) ?? [],
                 };
             }),
         ];
@@ -203,6 +208,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
             Splits = node.Level >= FeatureLevel.AutomaticSplits ? _surveys.Look() : [],
         };
         Heard(node.Config.Node, load);
+        node.Standby.ReportCopies();
         foreach (Placement member in node.Map.Members)
         {
             if (member.Node != node.Config.Node && member.Node != NodeId.None) { PeerFrame.AddLoad(node.FrameTo(member.Node), load); }
@@ -288,6 +294,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
         _isOutage = plan.IsOutage;
         foreach (PlacementStep step in plan.Steps) { Ask(keeper, step); }
+        ImmutableArray<PlacementStep> standby = new StandbyPlan(table, facts, node.Keyspaces).Make(config.Limits);
+        foreach (PlacementStep step in standby) { Ask(keeper, step, isStandby: true); }
         foreach (LeaderStep step in node.Now >= _nextTransfers ? plan.Leaders : [])
         {
             if (SpreadsLeaders) { _nextTransfers = node.Now + config.LoadTicks + node.Config.Raft.ElectionTicks; }
@@ -345,7 +353,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         }
     }
 
-    private void Ask(Replica keeper, PlacementStep step)
+    private void Ask(Replica keeper, PlacementStep step, bool isStandby = false)
     {
         _underWay++;
         keeper.Propose(new HostRequest(outcome =>
@@ -353,7 +361,10 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
             _underWay--;
             if (outcome == RequestOutcome.Done) { node.Report(step.Shard, "copy-moves", $"reason={step.Reason.ToString().ToLowerInvariant()} to={step.To.Value:x} from={step.From.Value:x} bytes={step.Bytes}"); }
         })
-        { Shard = keeper.Shard, Command = HostCommand.Move(new(step.Shard, step.WantedAt, step.To, step.From)) });
+        {
+            Shard = keeper.Shard,
+            Command = HostCommand.Move(new(step.Shard, step.WantedAt, step.To, step.From), isStandby),
+        });
     }
 
     // All that a plan depends on beside the map. What members hold matters only once there is something to choose.
@@ -374,7 +385,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
         // Who lacks what all members hold gets it once its disk and its load allow that.
         int full = facts.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving });
-        bool hasChoice = node.Map.Placements!.IsChosen
+        bool hasChoice = node.Map.Placements!.IsChosen || node.Map.Placements.SpreadsStandby
             || node.Map.Placements.Serving.All.Any(shard => shard.Wanted.Length < full);
         return hasChoice ? unchecked((state * 31) + (ulong)_toldTick) : state;
     }

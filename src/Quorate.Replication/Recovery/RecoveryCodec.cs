@@ -34,7 +34,15 @@ internal static class RecoveryCodec
         WriteList(writer, survey.Map, Write);
         WriteList(writer, survey.Replicas, Write);
         if (survey.Standby != StandbyState.None) { writer.U8((byte)survey.Standby); }
-        if (!survey.Rebuildable.IsEmpty) { WriteShards(writer, survey.Rebuildable); }
+        if (!survey.Rebuildable.IsEmpty || survey.Region is not null) { WriteShards(writer, survey.Rebuildable); }
+        if (survey.Region is { } region)
+        {
+            WriteList(writer, region.Shards, Write);
+            Write(writer, region.FullMembers);
+            writer.Bool(region.IsSpread);
+            writer.U64(region.RestsAt);
+        }
+
         return writer.ToArray();
     }
 
@@ -54,6 +62,9 @@ internal static class RecoveryCodec
             Replicas = ReadList(ref reader, ReadReplica),
             Standby = reader.Remaining > 0 ? (StandbyState)reader.Count((int)StandbyState.Sealed) : StandbyState.None,
             Rebuildable = reader.Remaining > 0 ? ReadShards(ref reader) : [],
+            Region = reader.Remaining > 0
+                ? new(ReadList(ref reader, ReadRegionShard), ReadNodes(ref reader), reader.Bool(), reader.U64())
+                : null,
         };
         bool isValid = survey.Replicas.All(replica =>
             replica.Place.Node == survey.Member && replica.Term.Value < MaxTerm && !replica.Memberships.IsEmpty);
@@ -71,7 +82,8 @@ internal static class RecoveryCodec
         WriteList(writer, order.Reinstate, Write);
         Write(writer, order.Expel);
         if (order.Seals || !order.Rebuild.IsEmpty) { writer.Bool(order.Seals); }
-        if (!order.Rebuild.IsEmpty) { WriteShards(writer, order.Rebuild); }
+        if (!order.Rebuild.IsEmpty || order.RestsAt != 0) { WriteShards(writer, order.Rebuild); }
+        if (order.RestsAt != 0) { writer.U64(order.RestsAt); }
         return writer.ToArray();
     }
 
@@ -88,6 +100,7 @@ internal static class RecoveryCodec
             Expel = ReadNodes(ref reader),
             Seals = reader.Remaining > 0 && reader.Bool(),
             Rebuild = reader.Remaining > 0 ? ReadShards(ref reader) : [],
+            RestsAt = reader.Remaining > 0 ? reader.U64() : 0,
         };
         return reader.AtEnd && !order.GiveUp.Contains(NodeId.None) && order.Elections.All(IsValid) ? order : null;
     }
@@ -107,6 +120,27 @@ internal static class RecoveryCodec
 
     public static PlacementChange.Reinstate ReadReinstate(ref ByteReader reader) =>
         new(new(reader.VarUInt()), new(reader.VarUInt()), Placement.ReadAll(ref reader));
+
+    private static void Write(ByteWriter writer, RegionShard shard)
+    {
+        writer.VarUInt(shard.Shard.Value);
+        writer.VarUInt((ulong)shard.Replicas);
+        writer.VarUInt(shard.Applied.Value);
+        writer.Bool(shard.IsVerified);
+        writer.VarUInt(shard.Ungated.Value);
+        HostRecords.WritePlaces(writer, shard.Learners);
+        writer.VarUInt(shard.Awaited.Shard.Value);
+        writer.VarUInt(shard.Awaited.DeniedAt.Value);
+    }
+
+    private static RegionShard ReadRegionShard(ref ByteReader from) => new(new(from.VarUInt()), from.Count(MaxItems))
+    {
+        Applied = new(from.VarUInt()),
+        IsVerified = from.Bool(),
+        Ungated = new(from.VarUInt()),
+        Learners = ReadPlaces(ref from),
+        Awaited = (new(from.VarUInt()), new(from.VarUInt())),
+    };
 
     private static void WriteShards(ByteWriter writer, ImmutableArray<ShardId> shards) =>
         WriteList(writer, shards, static (to, shard) => to.VarUInt(shard.Value));

@@ -13,6 +13,9 @@ public sealed record RecoveryOrder(NodeId Member)
     /// <summary>True if this standby member is to drop the entries that it has not applied.</summary>
     internal bool Seals { get; init; }
 
+    /// <summary>If the region spreads its shards, the member seals only with this state, and never with 0.</summary>
+    internal ulong RestsAt { get; init; }
+
     /// <summary>The new shards of splits that this standby member is to create from the old shards' halves.</summary>
     internal ImmutableArray<ShardId> Rebuild { get; init; } = [];
 

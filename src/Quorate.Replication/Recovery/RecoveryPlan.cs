@@ -9,6 +9,9 @@ public sealed record RecoveryRequest(ImmutableArray<NodeId> GivenUp)
 {
     /// <summary>Whether a shard without a surviving replica starts empty. Default: false, it stays lost.</summary>
     public bool StartsEmpty { get; init; }
+
+    /// <summary>Whether a takeover may proceed despite <see cref="RecoveryPlan.Gap"/>. Default: false.</summary>
+    public bool AllowsPartial { get; init; }
 }
 
 /// <summary>What recovery does with a shard that has lost its quorum.</summary>
@@ -67,6 +70,9 @@ public sealed record RecoveryPlan
 
     /// <summary>True if the takeover leaves no transaction half applied.</summary>
     public bool KeepsTransactions { get; init; }
+
+    /// <summary>Why a takeover by a region that spreads its shards would be partial; null if it is whole.</summary>
+    public string? Gap { get; init; }
 
     /// <summary>The number of the other shards.</summary>
     public int HealthyShards { get; init; }

@@ -12,6 +12,7 @@ internal sealed class RecoveryPlanner
     private readonly SortedDictionary<ShardId, SurvivingShard> _shards = [];
     private readonly SurvivingShard _keeper;
     private readonly bool _isTakeover;
+    private readonly TakeoverRules? _region;
     private readonly SortedSet<NodeId> _members;
     private readonly SurvivingShard[] _lostSites;
     private readonly List<(NodeId Member, ShardId Shard)> _waivers = [];
@@ -25,6 +26,7 @@ internal sealed class RecoveryPlanner
         _isTakeover = surveys.All(static survey => survey.Standby != StandbyState.None);
         _survivors = [.. surveys.Select(static survey => survey.Member)];
         RecoverySurvey newest = surveys.MaxBy(static survey => (survey.Keeper == ShardId.Cluster, survey.MapApplied))!;
+        _region = _isTakeover && newest.Region is { } region ? new(surveys, region) : null;
         ILookup<ShardId, ReplicaSurvey> replicas =
             surveys.SelectMany(static survey => survey.Replicas).ToLookup(static replica => replica.Shard);
         ImmutableArray<ReplicaPlace> heirs = [.. surveys.SelectMany(static survey => survey.Heirs).Distinct()];
@@ -102,7 +104,28 @@ internal sealed class RecoveryPlanner
         ImmutableArray<NodeId> alive = [.. givenUp.Intersect(answering).Except(recorded)];
         plan = plan with { GivenUp = [.. givenUp], StillAnswering = alive };
         if (Objection(plan, broken, recorded) is { } objection) { return plan with { Objection = objection }; }
-        return _request is null ? plan : Next(plan);
+        if (_region is not null) { plan = Judge(plan, _region, recorded); }
+        return _request is null ? plan
+            : plan.Gap is null || _request.AllowsPartial ? Next(plan)
+            : plan with { Objection = $"{plan.Gap}; to take over anyway, run quorate recover --allow-partial" };
+    }
+
+    // It judges before the fence, and again when all rest before the first seal. In between, members may be replaying.
+    private RecoveryPlan Judge(RecoveryPlan plan, TakeoverRules region, SortedSet<NodeId> recorded)
+    {
+        NodeId[] added = [.. plan.GivenUp.Intersect(_members).Except(recorded)];
+        bool isSealed = _surveys.Any(static survey => survey is { Standby: StandbyState.Sealed, Region: not null });
+        if (added.Length == 0 && (isSealed || !region.IsAtRest)) { return plan with { KeepsTransactions = false }; }
+        string? doubt = added.Length > 0 && recorded.Overlaps(_members) && region.IsSpread
+            ? $"{NamesOf(added)} was lost during the takeover"
+            : _shards.Values.Select(shard => region.DoubtAbout(shard) is { } why ? $"{NameOf(shard)} {why}" : null)
+                .FirstOrDefault(static why => why is not null);
+        string? gap = plan.Shards.FirstOrDefault(static shard => shard.IsLost) is { } lost
+            ? $"no surviving standby member holds {NameOf(_shards[lost.Shard])}"
+            : doubt is null ? null : $"transactions could be half applied, because {doubt}";
+        return region.IsSpread
+            ? plan with { KeepsTransactions = gap is null, Gap = gap }
+            : plan with { KeepsTransactions = doubt is null };
     }
 
     private static string NameOf(SurvivingShard shard) =>
@@ -188,10 +211,15 @@ internal sealed class RecoveryPlanner
             return plan with { Orders = [.. fences], Waiting = "the survivors record the given-up members" };
         }
 
+        bool isAtRest = _region is { IsAtRest: true };
         RecoveryOrder[] seals =
         [
             .. _surveys.Where(survey => _isTakeover && survey.Standby != StandbyState.Sealed)
-                .Select(static survey => new RecoveryOrder(survey.Member) { Seals = true }),
+                .Select(survey => new RecoveryOrder(survey.Member)
+                {
+                    Seals = true,
+                    RestsAt = isAtRest ? survey.Region!.RestsAt : 0,
+                }),
         ];
         if (seals.Length > 0)
         {

@@ -35,6 +35,9 @@ public sealed record RecoverySurvey(NodeId Member)
     /// <summary>Its state as a standby member.</summary>
     internal StandbyState Standby { get; init; }
 
+    /// <summary>Null unless it is a standby member whose region spreads its shards.</summary>
+    internal RegionSurvey? Region { get; init; }
+
     /// <summary>True for a standby member from which a takeover would keep transactions whole.</summary>
     public bool IsConsistentStandby => Standby == StandbyState.Consistent;
 
@@ -58,6 +61,7 @@ public sealed record RecoverySurvey(NodeId Member)
         {
             Hears = hears,
             Standby = node.Standby.Survey(),
+            Region = node.Standby.SurveyRegion(),
             Rebuildable = node.View.Standby == StandbyState.None
                 ? []
                 : [.. map.Keyspaces.Shards.Where(node.Reconciler.CanRebuild)],

@@ -30,16 +30,20 @@ internal readonly record struct StandbyFile(StandbyState State, ulong Generation
     private const string FileName = "standby";
     private const string Format = "quorate-standby 1";
 
+    /// <summary>In a region that spreads its shards, identifies the files of each replica that was verified.</summary>
+    public string Verified { get => field ?? ""; init => field = value.Length == 0 ? null : value; }
+
     /// <summary>Reads the file. If it is damaged, the member verifies its replicas again.</summary>
     public static StandbyFile Read(IFileSystem files)
     {
         if (!files.Exists(FileName)) { return default; }
         try
         {
-            return CheckedText.Read(files, FileName) is [Format, var state, var generations]
+            return CheckedText.Read(files, FileName) is [Format, var state, var generations, .. var rest]
                 ? new(
                     (StandbyState)byte.Parse(state, CultureInfo.InvariantCulture),
                     ulong.Parse(generations, CultureInfo.InvariantCulture))
+                { Verified = string.Concat(rest) }
                 : throw new WrongDataDirectoryException($"the file '{FileName}' is not of the format '{Format}'");
         }
         catch (CorruptFileException)
@@ -54,7 +58,8 @@ internal readonly record struct StandbyFile(StandbyState State, ulong Generation
     {
         if (State != StandbyState.None)
         {
-            CheckedText.Write(files, FileName, [Format, Text((ulong)State), Text(Generations)]);
+            string[] rest = Verified.Length == 0 ? [] : [Verified];
+            CheckedText.Write(files, FileName, [Format, Text((ulong)State), Text(Generations), .. rest]);
             return;
         }
 

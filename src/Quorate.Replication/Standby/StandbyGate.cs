@@ -4,7 +4,7 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// On a standby member, holds a committed entry back until the member's other shards have applied what the entry
+/// On a standby member, holds a committed entry back until the region's other shards have applied what the entry
 /// depends on. On any other member it admits everything. See Standby.md.
 /// </summary>
 /// <param name="loop">The replica's loop.</param>
@@ -17,6 +17,11 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     // For so many election timeouts, the map waits for the new shard of a split.
     private const int SplitTimeouts = 10;
 
+    // So many entries share a round trip to the other members.
+    private const int AskedEntries = 64;
+
+    private readonly RemoteFacts _remote = new(loop, replica);
+    private (LogIndex Last, LogIndex Skipped) _gated; // The last entries that have passed the gate, and skipped it.
     private LogIndex _newest; // The last entry that was enqueued.
     private LogIndex _saved = raft.Commit; // The commit index on the disk.
     private LogIndex _admitted; // Entries up to here pass.
@@ -28,6 +33,15 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
 
     /// <summary>True if it holds entries back.</summary>
     public bool IsOn => loop.View.Standby is StandbyState.CatchingUp or StandbyState.Consistent && !replica.IsVoter;
+
+    /// <summary>True if the replica has a state that others can rely on. Any thread.</summary>
+    public bool HasData => replica is { IsBlank: false, IsTombstoned: false, KnowsNoMembers: false };
+
+    /// <summary>The last applied entry that has not passed this gate, such as that of a snapshot.</summary>
+    public LogIndex Ungated => replica.Applied > _gated.Last ? replica.Applied : _gated.Skipped;
+
+    /// <summary>What the next entry needs from other members, as of the last attempt to apply it.</summary>
+    public FactQuestion? Awaited { get => committed.Count > 0 && IsOn ? field : null; private set; }
 
     /// <summary>Holds back what names chunks; null unless the shard is the index of volumes. Any thread.</summary>
     public ChunkGate? Chunks { get; private set; } = ChunkGateOf(replica);
@@ -54,9 +68,14 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// <summary>True if the replica has applied all that it can apply without news from a leader.</summary>
     public bool IsAtRest => !replica.IsUnfinished && !raft.HasReady && replica.ReceivingJobs == 0
         && (!committed.TryPeek(out LogEntry next) || next.Index > Chunks?.Limit
-            || (next.Index <= _saved && !IsInTurn(next)));
+            || (IsOn && next.Index <= _saved && !IsInTurn(next)));
 
     private long Timeout => (long)loop.Config.Raft.ElectionTicks * loop.Config.TickMilliseconds;
+
+    // With its first volume, an index comes to members that a takeover already relies on.
+    private bool JoinsSpreadIndex => loop.View.Standby == StandbyState.Consistent
+        && loop.Map.Placements is { SpreadsStandby: true } map && map.Find(replica.Shard) is { Copies: > 0 } placed
+        && placed.Copies < map.StandbyMembers.Count();
 
     // The commit index on the disk never passes an entry that waits for chunks, so it records what was released.
     private LogIndex Savable => Chunks?.Limit ?? _newest;
@@ -90,6 +109,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
             return false;
         }
 
+        if (IsOn) { _gated = (entry.Index, entry.Index == _gated.Last.Next ? _gated.Skipped : entry.Index.Previous); }
         _admitted = entry.Index;
         _admittedBytes += entry.Payload.Length;
         return true;
@@ -102,8 +122,8 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// </summary>
     public bool AdmitsSnapshot(LogIndex index)
     {
-        if (AwaitsChunks && !replica.KnowsNoMembers && !replica.IsHalted && index > Chunks!.ReleasedSnapshot
-            && index > replica.Applied)
+        if (AwaitsChunks && (!replica.KnowsNoMembers || JoinsSpreadIndex) && !replica.IsHalted
+            && index > Chunks!.ReleasedSnapshot && index > replica.Applied)
         {
             Chunks.OfferedSnapshot = index;
             return false;
@@ -122,6 +142,16 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         return !DelaysSnapshot;
     }
 
+    /// <summary>The replica begins with a half whose entries have passed the old shard's gate.</summary>
+    public void BeginWithHalf() => _gated = (replica.Applied, LogIndex.Zero);
+
+    /// <summary>Enough other members have confirmed a fact.</summary>
+    public void Confirm(FactQuestion question)
+    {
+        _remote.Confirm(question);
+        if (question == Awaited) { Reopen(); }
+    }
+
     /// <summary>Makes the replica try its next entry again.</summary>
     public void Reopen()
     {
@@ -135,6 +165,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     {
         Chunks?.Advance(replica.Applied);
         Chunks?.IsFull = IsFull && !LacksSpace;
+        if (loop.Now % loop.Config.Raft.HeartbeatTicks == 0) { _remote.Repeat(); }
         if (!IsClosed) { return; }
         bool isDue = IsOverdue && loop.Now % loop.Config.Raft.HeartbeatTicks == 0;
         foreach ((LogIndex index, MembershipChange change, _) in isDue ? raft.UnappliedChanges() : [])
@@ -175,18 +206,32 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     }
 
     /// <inheritdoc/>
-    public bool Shows(ShardId shard, Func<IReadView, bool> fact)
+    public bool Shows(ShardId shard, ShardFact fact)
     {
         if (shard == replica.Shard || loop.Keyspaces.IsDeleted(shard)) { return true; }
+        if (_remote.Covers(shard))
+        {
+            Awaited = _remote.IsConfirmed(new(shard, fact)) ? null : new(shard, fact);
+            return Awaited is null;
+        }
+
         if (loop.Peek(shard) is not { IsBlank: false } other) { return false; }
 
         // It has caught up since the wait began, so the step was lost in a recovery or an operator has overruled it.
         bool isWaiting = committed.Peek().Index <= _wait.Through;
-        if (isWaiting && other.LastServedRound?.AskedAt > _wait.Since + Timeout) { return true; }
+        return (isWaiting && other.LastServedRound?.AskedAt > _wait.Since + Timeout) || other.Gate.Has(fact, out _);
+    }
+
+    /// <summary>True if this replica's published state, which is that of an entry, shows a fact. Any thread.</summary>
+    public bool Has(ShardFact fact, out LogIndex applied)
+    {
+        applied = LogIndex.Zero;
         try
         {
-            using IReadView view = other.Engine.OpenReadView();
-            return fact(view);
+            using IReadView view = replica.Engine.OpenReadView();
+            applied = view.AppliedIndex;
+            return applied >= fact.Applied
+                && (fact.Step == 0 || replica.Machine.Transactions?.HasStep(fact, view) == true);
         }
         catch (Exception failure) when (failure is ObjectDisposedException or CorruptFileException or DiskException)
         {
@@ -220,20 +265,40 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     {
         if (IsInTurn(entry)) { return true; }
         if (entry.Index > _wait.Through) { _wait = (_newest, loop.Milliseconds); }
-        loop.AwaitOthers(replica.Shard);
+        if (Awaited is not { } question) { loop.AwaitOthers(replica.Shard); }
+        else if (!_remote.IsAsked(question)) { AskAhead(entry.Index, question); }
         return false;
     }
 
+    private void AskAhead(LogIndex next, FactQuestion first)
+    {
+        _remote.Entry = next;
+        _remote.Shows(first.Shard, first.Fact);
+        foreach (LogEntry entry in committed.Take(AskedEntries).Where(static one => one.Kind == EntryKind.Command))
+        {
+            _remote.Entry = entry.Index;
+            var reader = new EntryPayload.Reader(entry.Payload.Span);
+            while (reader.TryNext(out _, out _, out _, out ReadOnlySpan<byte> command))
+            {
+                if (!HostCommand.Is(command)) { IsStepInTurn(command, _remote); }
+            }
+        }
+
+        _remote.Send();
+    }
+
+    private bool IsStepInTurn(ReadOnlySpan<byte> command, IOtherShards others) =>
+        replica.Machine.IsInTurn(command, others)
+        && replica.Machine.Transactions?.IsInTurn(command, replica.Engine, others) != false;
+
     private bool IsInTurn(in LogEntry entry)
     {
+        Awaited = null;
         if (entry.Kind != EntryKind.Command || entry.Index <= _admitted) { return true; }
         var reader = new EntryPayload.Reader(entry.Payload.Span);
         while (reader.TryNext(out _, out _, out _, out ReadOnlySpan<byte> command))
         {
-            bool isInTurn = HostCommand.Is(command)
-                ? IsSplitInTurn(command, entry.Index)
-                : replica.Machine.IsInTurn(command, this)
-                    && replica.Machine.Transactions?.IsInTurn(command, replica.Engine, this) != false;
+            bool isInTurn = HostCommand.Is(command) ? IsSplitInTurn(command, entry.Index) : IsStepInTurn(command, this);
             if (!isInTurn) { return false; }
         }
 
@@ -264,13 +329,15 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         return HostCommand.ReadSplit(command) switch
         {
             { Kind: SplitStepKind.Split } step => loop.Keyspaces.Next.Value > step.Child.Value,
-            { Kind: SplitStepKind.Trim } step => !replica.Splits.HasSplitOff(step.Child) || HasSlotsOf(step.Child),
+            { Kind: SplitStepKind.Trim } step => !replica.Splits.HasSplitOff(step.Child)
+                || (HasSlotsOf(step.Child) && !Lacks(step.Child)),
             _ => true,
         };
     }
 
-    private bool Lacks(ShardId child) =>
-        loop.Map.Wants(loop.Config.Node, child) && loop.Peek(child) is not { KnowsNoMembers: false };
+    private bool Lacks(ShardId child) => loop.Map.Wants(loop.Config.Node, child)
+        ? loop.Peek(child) is not { KnowsNoMembers: false }
+        : _remote.Covers(child) && !Shows(child, new(LogIndex.Zero));
 
     // True if the member has data for all slots that the shard began with, even if the shard was split again since.
     private bool HasSlotsOf(ShardId shard)

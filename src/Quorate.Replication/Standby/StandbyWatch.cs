@@ -1,3 +1,4 @@
+using System.Globalization;
 using Quorate.Core;
 
 namespace Quorate.Replication;
@@ -18,6 +19,10 @@ internal sealed class StandbyWatch(NodeCore node)
     private const long Never = long.MinValue;
 
     private readonly SortedSet<ShardId> _waiting = [];
+    private readonly HashSet<FactQuestion> _confirmed = []; // By other members, for the present verification.
+    private HashSet<string> _verified = [];
+    private HashSet<ShardId> _empty = []; // As of the last report.
+    private (ShardMap Map, StandbyLayout Layout)? _layout;
     private SortedDictionary<ShardId, (long FreshAt, LogIndex Applied)> _shards = [];
     private (ulong Generations, long? Since) _verifying;
     private StandbyFile _file;
@@ -31,21 +36,40 @@ internal sealed class StandbyWatch(NodeCore node)
         : node.Map.IsStandby(Self) ? TimeSpan.MaxValue
         : null;
 
+    /// <summary>The exchange with the other standby members.</summary>
+    public RegionQuestions Questions { get; } = new(node);
+
+    /// <summary>Where the replicas of the region are, by this member's map.</summary>
+    public StandbyLayout Layout => (ReferenceEquals(_layout?.Map, node.Map)
+        ? _layout
+        : _layout = (node.Map, new(node.Map.Placements ?? PlacementTable.Empty, node.Keyspaces)))!.Value.Layout;
+
+    private bool Spreads => node.Map.Placements is { SpreadsStandby: true };
+
+    private ShardId[] Shards => [ShardId.Cluster, ShardId.First, .. node.Keyspaces.Shards];
+
+    private long Timeout => (long)node.Config.Raft.ElectionTicks * node.Config.TickMilliseconds;
+
+    private long IdleTime => Math.Clamp(IdleMilliseconds, MinIdleTimeouts * Timeout, MaxIdleTimeouts * Timeout);
+
+    private ShardId[] Halves =>
+        [.. Replicas.Where(one => !IsUnfit(one) && one.Splits.IsOpen).Select(static one => one.Splits.LastChild)];
+
     private NodeId Self => node.Config.Node;
 
     private IEnumerable<Replica> Replicas => node.Replicas.Where(static replica => !replica.IsTombstoned);
 
+    // Volumes take no part in transactions.
+    private IEnumerable<Replica> Gated => Replicas.Where(static one => one is { Volume: null, KnowsNoMembers: false });
+
     /// <summary>Reads the member's file, before its replicas open.</summary>
-    public void Open()
-    {
-        _file = StandbyFile.Read(node.Files);
-        node.Publish(node.View with { Standby = _file.State });
-    }
+    public void Open() => Adopt(StandbyFile.Read(node.Files));
 
     /// <summary>A tick has passed.</summary>
     public void Tick()
     {
         if (node.IsStopping || node.Now % Math.Max(1, node.Config.Raft.ElectionTicks / 2) != 0) { return; }
+        Questions.Tick();
         if (_file.State != StandbyState.None || node.Map.IsStandby(Self)) { node.Control(Look); }
         else if (node.Config.Placement is { StandsBy: true }) { Enroll(); }
     }
@@ -56,6 +80,7 @@ internal sealed class StandbyWatch(NodeCore node)
     /// <summary>A replica has applied more.</summary>
     public void ReopenGates()
     {
+        Questions.Answer();
         while (_waiting.Count > 0)
         {
             ShardId shard = _waiting.Min;
@@ -70,6 +95,34 @@ internal sealed class StandbyWatch(NodeCore node)
             ? StandbyState.CatchingUp
             : _file.State;
 
+    /// <summary>What a takeover needs to know if the region spreads its shards. It needs a control turn.</summary>
+    public RegionSurvey? SurveyRegion()
+    {
+        if (!Spreads || _file.State == StandbyState.None) { return null; }
+        ulong restsAt = node.View.IsSealing ? RestsAt() : 0;
+        return new(
+            [.. Shards.Union(node.Shards).Select(Describe)],
+            [.. node.Map.Members.Select(static member => member.Node).Except(Layout.Members)],
+            Shards.Any(shard => Layout.HoldersOf(shard).Count < Layout.Members.Count), restsAt);
+    }
+
+    /// <summary>Tells all members how far the replicas have come, for the planner. It needs a control turn.</summary>
+    public void ReportCopies()
+    {
+        if (!Spreads || !node.Map.IsStandby(Self)) { return; }
+        Dictionary<ShardId, StandbyCopy> copies = node.Map.Placements!.All.Where(shard => shard.On(Self) is not null)
+            .ToDictionary(static shard => shard.Shard, shard => new StandbyCopy(shard.WantedAt, StageOf(shard)));
+        _empty = [.. copies.Keys.Where(shard => node.Find(shard) is { KnowsNoMembers: true })];
+        node.Runner!.Heard(Self, copies);
+        foreach (NodeId member in node.Map.Members.Select(static one => one.Node).Except([Self, NodeId.None]))
+        {
+            PeerFrame.AddCopies(node.FrameTo(member), copies);
+        }
+    }
+
+    /// <summary>Enough other members have caught up with a shard.</summary>
+    public void Confirm(FactQuestion question) => _confirmed.Add(question);
+
     /// <summary>Moves the time in a replica's survey up to when the replica last lacked nothing.</summary>
     public ReplicaSurvey WithFreshness(ReplicaSurvey replica)
     {
@@ -81,19 +134,63 @@ internal sealed class StandbyWatch(NodeCore node)
     }
 
     /// <summary>Drops all entries that are not applied, unless some can still be. It needs a control turn.</summary>
-    public void Seal()
+    /// <param name="restsAt">The <see cref="RegionSurvey.RestsAt"/> with which the whole region rests, or 0.</param>
+    public void Seal(ulong restsAt)
     {
         if (_file.State is StandbyState.None or StandbyState.Sealed || _rewinding > 0 || !ListsGivenUp()) { return; }
+        if (Spreads && !node.View.IsSealing) { node.Publish(node.View with { IsSealing = true }); }
+        ulong own = RestsAt();
+        foreach (ShardId child in Halves) { node.Reconciler.Rebuild(child); }
+        if (own == 0 || (Spreads && own != restsAt)) { return; }
         Replica[] replicas = [.. Replicas.Where(replica => !IsUnfit(replica))];
-        ShardId[] halves =
-            [.. replicas.Where(static one => one.Splits.IsOpen).Select(static one => one.Splits.LastChild)];
-        bool awaitsHalf = halves.Any(
-            child => (node.Map.Wants(Self, child) && !node.Has(child)) || node.Reconciler.CanRebuild(child));
-        foreach (ShardId child in halves) { node.Reconciler.Rebuild(child); }
-        if (awaitsHalf || !replicas.All(static replica => replica.Gate.IsAtRest)) { return; }
         _rewinding = replicas.Length + 1;
         foreach (Replica replica in replicas) { replica.Gate.Rewind(() => replica.Loop.Note(Rewound)); }
         Rewound();
+    }
+
+    private static ulong GenerationOf(Replica replica) =>
+        PlanDraft.Chance(replica.Shard, new(unchecked((replica.Id.Value << 20) + (ulong)replica.Generation)));
+
+    private static string MarkOf(Replica replica) => GenerationOf(replica).ToString("x", CultureInfo.InvariantCulture);
+
+    private bool IsVerified(Replica replica) => _verified.Contains(MarkOf(replica)) && !IsUnfit(replica);
+
+    private ulong RestsAt()
+    {
+        bool awaitsHalf = _file.State != StandbyState.Sealed && Halves.Any(
+            child => (node.Map.Wants(Self, child) && !node.Has(child)) || node.Reconciler.CanRebuild(child));
+        return awaitsHalf || !Replicas.All(replica => IsUnfit(replica) || replica.Gate.IsAtRest)
+            ? 0
+            : Replicas.Aggregate(1UL, static (sum, replica) => unchecked(sum + replica.Applied.Value));
+    }
+
+    private RegionShard Describe(ShardId shard)
+    {
+        var known = new RegionShard(shard, Layout.ReplicasOf(shard));
+        return node.Peek(shard) is not { Gate.HasData: true } replica ? known : known with
+        {
+            Applied = replica.Applied,
+            IsVerified = IsVerified(replica),
+            Ungated = IsUnfit(replica) ? replica.Status().LastIndex
+                : IsVerified(replica) ? LogIndex.Zero
+                : replica.Gate.Ungated,
+            Learners = [.. replica.Membership.Learners.Select(id => new ReplicaPlace(id, replica.PlaceOf(id)))],
+            Awaited = replica.Gate.Awaited is { } question && !IsUnfit(replica)
+                ? (question.Shard, Questions.DeniedAt(question))
+                : default,
+        };
+    }
+
+    private CopyStage StageOf(ShardPlacements shard)
+    {
+        Replica? replica = node.Find(shard.Shard);
+        if (replica is null || replica.Id != shard.On(Self)?.Replica) { return CopyStage.Copying; }
+        if (!replica.Gate.HasData) { return _empty.Contains(shard.Shard) ? CopyStage.Empty : CopyStage.Copying; }
+        double? files = replica.Volume is null ? 0 : node.VolumeHost.CopyLagOf(shard.Shard);
+        long allowed = IdleTime + (2 * Timeout);
+        bool isFresh = _shards.TryGetValue(shard.Shard, out var known) && known.FreshAt > node.Milliseconds - allowed;
+        bool isCurrent = isFresh && (replica.Volume is null ? IsVerified(replica) : 1000 * files < allowed);
+        return files is null ? CopyStage.Copying : isCurrent ? CopyStage.Current : CopyStage.Filled;
     }
 
     private TimeSpan AgeOf(long time) =>
@@ -115,11 +212,14 @@ internal sealed class StandbyWatch(NodeCore node)
 
     private bool Is(ReplicaPart part) => node.Map.Members.Any(member => member.Node == Self && member.Part == part);
 
+    // The region spreads first, so that a new member is not given every shard.
     private void Enroll()
     {
         if (_isEnrolling || node.Level < FeatureLevel.StandbyMembers || !Is(ReplicaPart.Learner)) { return; }
+        bool begins = !Spreads && node.Level >= FeatureLevel.FifthRelease && node.Config.Placement!.SpreadsStandby;
+        if (!begins && node.Map.IsStandby(Self)) { return; }
         _isEnrolling = true;
-        node.ChangeMap(HostCommand.StandBy(Self), _ => _isEnrolling = false);
+        node.ChangeMap(begins ? HostCommand.SpreadStandby : HostCommand.StandBy(Self), _ => _isEnrolling = false);
     }
 
     private void Look()
@@ -135,7 +235,8 @@ internal sealed class StandbyWatch(NodeCore node)
         }
 
         if (_file.State is StandbyState.None or StandbyState.Sealed || _rewinding > 0) { return; }
-        ShardId[] shards = [ShardId.Cluster, ShardId.First, .. node.Keyspaces.Shards];
+        if (node.Map.IsStandby(Self)) { Enroll(); }
+        ShardId[] shards = Shards;
         bool isWaiting = Replicas.Any(static replica => replica.Gate.IsOverdue || replica.Gate.DelaysSnapshot);
         Measure(shards, asksAll: !Verify(shards) || isWaiting);
     }
@@ -144,8 +245,6 @@ internal sealed class StandbyWatch(NodeCore node)
     private void Measure(ShardId[] shards, bool asksAll)
     {
         long now = node.Milliseconds;
-        long timeout = (long)node.Config.Raft.ElectionTicks * node.Config.TickMilliseconds;
-        long idle = Math.Clamp(IdleMilliseconds, MinIdleTimeouts * timeout, MaxIdleTimeouts * timeout);
         long unknown = _shards.TryGetValue(ShardId.Cluster, out (long FreshAt, LogIndex) map) ? map.FreshAt : Never;
         SortedDictionary<ShardId, (long FreshAt, LogIndex Applied)> next = [];
         foreach (ShardId shard in shards)
@@ -153,7 +252,9 @@ internal sealed class StandbyWatch(NodeCore node)
             (long freshAt, LogIndex applied) = _shards.GetValueOrDefault(shard, (unknown, LogIndex.Zero));
             if (node.Find(shard) is not { } replica)
             {
-                next[shard] = (freshAt, applied);
+                bool isElsewhere = Spreads && !node.Map.Wants(Self, shard);
+                next[shard] = isElsewhere ? (Never, LogIndex.Zero) : (freshAt, applied);
+                if (isElsewhere) { continue; }
                 node.Reconciler.Note(shard); // It may wait for a split that a snapshot has overtaken.
                 continue;
             }
@@ -164,36 +265,56 @@ internal sealed class StandbyWatch(NodeCore node)
                 : replica.LastServedRound?.AskedAt;
             freshAt = Math.Max(freshAt, provenAt ?? Never);
             next[shard] = (freshAt, replica.Applied);
-            if (asksAll || (!replica.IsAsleep && (replica.Applied != applied || freshAt < now - idle)))
+            if (asksAll || (!replica.IsAsleep && (replica.Applied != applied || freshAt < now - IdleTime)))
             {
                 replica.Renew();
             }
         }
 
         _shards = next;
-        _freshAt = next.Values.Min(static shard => shard.FreshAt);
+        _freshAt = next.Where(one => !Spreads || one.Key == ShardId.Cluster || Layout.ReliesOn(Self, one.Key))
+            .Min(static one => one.Value.FreshAt);
     }
 
     // A snapshot skips the gate. What its entries depend on is here once all shards have caught up since.
     private bool Verify(ShardId[] shards)
     {
-        var consistent = new StandbyFile(StandbyState.Consistent, Generations());
+        var consistent = new StandbyFile(StandbyState.Consistent, Generations())
+        {
+            Verified = Spreads ? string.Join(' ', Gated.Select(MarkOf)) : "",
+        };
         if (_file == consistent) { return true; }
         bool isSame = _verifying.Generations == consistent.Generations && !Replicas.Any(IsUnfit);
         _verifying = (consistent.Generations, isSame ? _verifying.Since ?? node.Milliseconds : null);
-        if (shards.All(shard => node.Find(shard) is { } replica
-            && (replica.Volume is not null || replica.LastServedRound?.AskedAt > _verifying.Since)))
-        {
-            Record(consistent);
-        }
-
+        if (!isSame) { _confirmed.Clear(); }
+        bool hasNoNewFiles = Spreads && (Survey() == StandbyState.Consistent || Gated.All(IsVerified));
+        if (hasNoNewFiles || shards.Count(HasCaughtUp) == shards.Length) { Record(consistent); }
         return _file == consistent;
     }
 
-    // Volumes take no part in transactions.
-    private ulong Generations() => Replicas.Where(static replica => replica is { Volume: null, KnowsNoMembers: false })
-        .Aggregate(1UL, static (sum, one) =>
-            unchecked(sum + PlanDraft.Chance(one.Shard, new((one.Id.Value << 20) + (ulong)one.Generation))));
+    // If the shard is on other members, this also asks them.
+    private bool HasCaughtUp(ShardId shard)
+    {
+        Replica? own = node.Find(shard);
+        if (!Spreads || own is { Gate.HasData: true })
+        {
+            return own is not null && (own.Volume is not null || own.LastServedRound?.AskedAt > _verifying.Since);
+        }
+
+        if (node.Keyspaces.RoleOf(shard).KeepsFiles) { return true; }
+        if (_verifying.Since is not { } since) { return false; }
+        var question = FactQuestion.CaughtUp(shard, node.Session, since);
+        if (!_confirmed.Contains(question)) { Questions.Ask(default, question); }
+        return _confirmed.Contains(question);
+    }
+
+    private ulong Generations() => Gated.Aggregate(1UL, static (sum, one) => unchecked(sum + GenerationOf(one)));
+
+    private void Adopt(StandbyFile file)
+    {
+        (_file, _verified) = (file, [.. file.Verified.Split(' ')]);
+        node.Publish(node.View with { Standby = file.State, IsSealing = file.State == StandbyState.Sealed });
+    }
 
     // If the disk refuses, the next look or order tries again.
     private void Record(StandbyFile file)
@@ -209,8 +330,7 @@ internal sealed class StandbyWatch(NodeCore node)
         }
 
         if (file.State != StandbyState.Consistent) { (_shards, _verifying) = ([], default); }
-        _file = file;
-        node.Publish(node.View with { Standby = file.State });
+        Adopt(file);
         node.Report(default, "standby-state", $"state={file.State.ToString().ToLowerInvariant()}");
     }
 }

@@ -59,6 +59,15 @@ internal enum PeerItem : byte
     /// can.
     /// </summary>
     Clearance = 15,
+
+    /// <summary>
+    /// Between standby members, once <see cref="PlacementTable.SpreadsStandby"/> is set. Body: step u8 | shard varuint
+    /// | the fact: entry u64, step u8, driver u64, sequence u64 | the entry of a denial varuint.
+    /// </summary>
+    Question = 20,
+
+    /// <summary>From such a member. Body: n varuint, n x (shard varuint | version varuint | stage u8).</summary>
+    StandbyCopies = 21,
 }
 
 /// <summary>What the leader must know about a member that forwards ordered commands.</summary>
@@ -129,6 +138,55 @@ internal static class PeerFrame
         int start = Begin(frame, PeerItem.Clearance);
         frame.Bool(isRequest);
         End(frame, start);
+    }
+
+    public static void AddQuestion(ByteWriter frame, QuestionStep step, FactQuestion question, LogIndex applied)
+    {
+        int start = Begin(frame, PeerItem.Question);
+        frame.U8((byte)step);
+        frame.VarUInt(question.Shard.Value);
+        frame.U64(question.Fact.Applied.Value);
+        frame.U8(question.Fact.Step);
+        frame.U64(question.Fact.Driver);
+        frame.U64(question.Fact.Sequence);
+        frame.VarUInt(applied.Value);
+        End(frame, start);
+    }
+
+    public static (QuestionStep Step, FactQuestion Question, LogIndex Applied)? ReadQuestion(ReadOnlySpan<byte> body)
+    {
+        var reader = new ByteReader(body);
+        var step = (QuestionStep)reader.Count((int)QuestionStep.NotYet);
+        var question =
+            new FactQuestion(new(reader.VarUInt()), new(new(reader.U64()), reader.U8(), reader.U64(), reader.U64()));
+        var applied = new LogIndex(reader.VarUInt());
+        return reader.AtEnd ? (step, question, applied) : null;
+    }
+
+    public static void AddCopies(ByteWriter frame, IReadOnlyDictionary<ShardId, StandbyCopy> copies)
+    {
+        int start = Begin(frame, PeerItem.StandbyCopies);
+        frame.VarUInt((ulong)copies.Count);
+        foreach ((ShardId shard, StandbyCopy copy) in copies)
+        {
+            frame.VarUInt(shard.Value);
+            frame.VarUInt(copy.WantedAt.Value);
+            frame.U8((byte)copy.Stage);
+        }
+
+        End(frame, start);
+    }
+
+    public static Dictionary<ShardId, StandbyCopy>? ReadCopies(ReadOnlySpan<byte> body)
+    {
+        var reader = new ByteReader(body);
+        Dictionary<ShardId, StandbyCopy> copies = [];
+        for (int left = reader.Count(reader.Remaining); left > 0; left--)
+        {
+            copies[new(reader.VarUInt())] = new(new(reader.VarUInt()), (CopyStage)reader.Count((int)CopyStage.Current));
+        }
+
+        return reader.AtEnd ? copies : null;
     }
 
     public static void AddLoad(ByteWriter frame, NodeLoad load)

@@ -73,7 +73,11 @@ internal sealed class ForcedRecovery(ServerSettings settings, NodeRuntime node, 
         log.Write(LogSeverity.Warning, "forcing-new-cluster", new LogField("giving-up", givenUp));
 
         // Without the keyspace default, the cluster could not be administered.
-        var request = new RecoveryRequest(plan.GivenUp) { StartsEmpty = IsDefaultLost(plan) };
+        var request = new RecoveryRequest(plan.GivenUp)
+        {
+            StartsEmpty = IsDefaultLost(plan),
+            AllowsPartial = IsDefaultLost(plan),
+        };
         foreach (ShardRecovery lost in plan.Shards.Where(static shard => shard.IsLost))
         {
             Say($"no replica of shard {lost.Shard.Value} of keyspace {lost.Keyspace} survives; it "

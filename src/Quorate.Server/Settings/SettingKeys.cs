@@ -193,7 +193,7 @@ internal static class SettingKeys
 
     public static readonly SettingKey Standby = new(
         "standby", "bool", "false",
-        "With `--join`, join as a standby member, which holds a non-voting replica of every shard. The setting has no "
+        "With `--join`, join as a standby member, which holds only non-voting replicas. The setting has no "
         + "effect once a switch or a recovery has made the member a full member.");
 
     public static readonly SettingKey Labels = new(

@@ -35,6 +35,9 @@ public sealed record QuorumLoss : SimFault
     /// <summary>With a standby region, the bank whose transfers must be whole after the takeover.</summary>
     internal BankWorkload? Bank { get; init; }
 
+    /// <summary>True if a standby member may be lost too, provided that the plan promises a whole takeover.</summary>
+    internal bool MayLoseStandby { get; init; }
+
     /// <summary>If set, the lost members return only after the run, and serve behind a partition.</summary>
     internal OldRegion? OldRegion { get; init; }
 
@@ -101,6 +104,10 @@ public sealed record QuorumLoss : SimFault
         int count = 1 + random.Below(Math.Max(1, left.Count - 2));
         while (left.Count > count) { left.RemoveAt(random.Below(left.Count)); }
         SimNode[] survivors = cluster.Options.HasStandby ? [.. cluster.Nodes.Skip(cluster.Options.Nodes)] : [.. left];
+        if (MayLoseStandby && random.Chance(1, 2))
+        {
+            survivors = [.. survivors.Except([survivors[random.Below(survivors.Length)]])];
+        }
 
         // Each link is cut at its own time, so the survivors lag differently, and differently in each shard.
         long lag = LosesWrites ? AnySpan(random, 10_000, TimeSpan.FromSeconds(2)) : 0;

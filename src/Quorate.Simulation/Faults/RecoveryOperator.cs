@@ -46,7 +46,7 @@ internal sealed class RecoveryOperator(SimCluster cluster, Prng random, SimNode[
     {
         if (random.Chance(1, 20)) { _request = null; }
         var plan = RecoveryPlan.Make(surveys, _request);
-        cluster.Recovery?.Surveyed(surveys);
+        cluster.Recovery?.Surveyed(surveys, plan);
         State = plan.Objection ?? plan.Waiting ?? "";
         cluster.Note(-1, $"recovery: {State}; {string.Join(' ', plan.Shards)}");
         if (plan.Objection is not null)
@@ -56,7 +56,7 @@ internal sealed class RecoveryOperator(SimCluster cluster, Prng random, SimNode[
         }
 
         IsDone = plan.IsDone && _request is not null;
-        _request ??= new(plan.GivenUp) { StartsEmpty = true };
+        _request ??= new(plan.GivenUp) { StartsEmpty = true, AllowsPartial = true };
         foreach (RecoveryOrder order in plan.Orders.Where(_ => !random.Chance(1, 10)))
         {
             long delay = random.Chance(1, 10) ? 5 * RoundMicros : RoundMicros / 4;

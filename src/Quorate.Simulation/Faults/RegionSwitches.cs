@@ -30,12 +30,13 @@ public sealed record RegionSwitches : SimFault
         bool isRegion = standbys.SequenceEqual(first)
             || standbys.SequenceEqual(cluster.Nodes.Select(static node => node.Id).Except(first));
         cluster.Demand(isRegion, SimCheck.Protocol, $"the standby members are {string.Join(' ', standbys)}");
+        var layout = new StandbyLayout(table, cluster.LeaderOf(ShardId.Cluster)!.Core!.Keyspaces);
         foreach (ShardPlacements shard in table.All)
         {
             IEnumerable<NodeId> learners =
                 shard.Members.Where(static one => one.Part == ReplicaPart.Learner).Select(static one => one.Node);
             cluster.Demand(
-                learners.Order().SequenceEqual(standbys), SimCheck.Protocol,
+                learners.Order().SequenceEqual(layout.HoldersOf(shard.Shard).Order()), SimCheck.Protocol,
                 $"{shard.Shard} has other learners than the standby members");
         }
     }

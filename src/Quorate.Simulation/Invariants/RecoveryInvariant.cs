@@ -19,15 +19,17 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
     /// <summary>True once acknowledged writes may have been lost.</summary>
     public bool HasLostWrites => _isLost && losesWrites;
 
-    /// <summary>True if a standby member has reported before its takeover that it is still catching up.</summary>
+    /// <summary>True if the operator was warned that the takeover may be partial.</summary>
     public bool MayTearTransactions { get; private set; }
 
     /// <summary>True while an operator lets the given-up members serve behind a partition.</summary>
     public bool IsDivided { get; set; }
 
     /// <summary>The operator has surveyed the survivors.</summary>
-    public void Surveyed(List<RecoverySurvey> surveys) =>
-        MayTearTransactions |= surveys.Exists(static survey => survey.Standby == StandbyState.CatchingUp);
+    public void Surveyed(List<RecoverySurvey> surveys, RecoveryPlan plan) =>
+        MayTearTransactions |= surveys.Exists(static survey => survey.Region is { IsSpread: true })
+            ? plan.Gap is not null
+            : surveys.Exists(static survey => survey.Standby == StandbyState.CatchingUp);
 
     /// <summary>A replica's log has advanced.</summary>
     public void Progressed(int node, ShardId shard, LogIndex durable, LogIndex commit)

@@ -12,7 +12,30 @@ namespace Quorate.Simulation;
 /// </summary>
 internal static class StandbyScenario
 {
-    public static SimPlan Plan(ulong seed) =>
+    private const ulong FirstSpreadSeed = 100_000_000;
+
+    public static SimPlan Plan(ulong seed) => seed >= FirstSpreadSeed ? Spread(Choose(seed)) : Choose(seed);
+
+    // The region gets up to two more members, its replicas move, and a member may be lost with the first region.
+    private static SimPlan Spread(SimPlan plan)
+    {
+        var random = new Prng(plan.Seed ^ 0x5B4EAD);
+        int standbys = plan.Options.Spares + random.Below(3);
+        return plan with
+        {
+            Options = plan.Options with { Spares = standbys, SpreadsStandby = true },
+            Faults = plan.Faults is [QuorumLoss loss]
+                ? [loss with
+                {
+                    Before = loss.Before.Add(new StandbyMoves()),
+                    NotBefore = TimeSpan.FromSeconds(4),
+                    MayLoseStandby = standbys > 2 && loss is { Bank: not null, OldRegion: null },
+                }]
+                : plan.Faults.Add(new StandbyMoves()),
+        };
+    }
+
+    private static SimPlan Choose(ulong seed) =>
         seed % 12 == 0 ? OfAllKinds(seed)
         : seed % 3 == 0 ? WithSwitches(seed)
         : seed % 7 is 1 or 4 or 6 ? WithLossOfChunks(seed)

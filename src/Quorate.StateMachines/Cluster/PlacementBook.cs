@@ -13,6 +13,7 @@ namespace Quorate.StateMachines.Cluster;
 /// <remarks>
 /// Of a shard with 0 copies each member of the cluster has one, unless it was told to give it up: who comes gets it in the same entry. All else is the planner's to decide.
 /// A shard that is tied to a label has format 3, which appends the label as text to format 2.
+/// The row of the cluster has format 2, with the same fields, once the standby region spreads its shards.
 /// </remarks>
 internal sealed class PlacementBook
 {
@@ -21,6 +22,7 @@ internal sealed class PlacementBook
     private const byte Format = 1;
     private const byte FormatWithCopies = 2;
     private const byte FormatWithLabel = 3;
+    private const byte FormatWithSpreadStandby = 2;
 
     // Nodes of simulated clusters have small numbers, and not all that have left are on record.
     private const ulong FirstReplica = 1UL << 32;
@@ -46,8 +48,11 @@ internal sealed class PlacementBook
         byte format = reader.U8();
         _next = reader.VarUInt();
         _cluster = Placement.ReadAll(ref reader);
-        Invariant.Holds(reader.AtEnd && format == Format, $"the cluster's placements have {value.Length} bytes, format {format}");
+        Invariant.Holds(
+            reader.AtEnd && format is Format or FormatWithSpreadStandby,
+            $"the cluster's placements have {value.Length} bytes, format {format}");
         Table = PlacementTable.Empty.WithNext(new(_next));
+        if (format == FormatWithSpreadStandby) { Table = Table.WithSpreadStandby(); }
         using ICursor cursor = store.OpenCursor([ShardKind], [ShardKind + 1]);
         for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next()) { Table = Table.With(Read(cursor.Key, cursor.Value)); }
         Table = Table.WithTraits(TraitsBook.ReadAll(store)).WithEncryption(EncryptionBook.Read(store));
@@ -64,8 +69,9 @@ internal sealed class PlacementBook
             case PlacementChange.Cluster cluster:
                 ImmutableArray<Placement> before = _cluster;
                 Follow(cluster.All, at, store);
-                Assign(StandbyRoles.After(Table!, before, _cluster), at, store);
+                Assign(StandbyRoles.After(Table!, before, _cluster), keyspaces, at, store);
                 ResizeVolumes(keyspaces.All.Concat(keyspaces.Restoring), store);
+                if (Table!.SpreadsStandby) { FillStandbys(Table.All, keyspaces, at, store); }
                 break;
             case PlacementChange.Place place when Table?.Find(place.Shard) is { } shard && MayChange(shard, place):
                 ImmutableArray<Placement> wanted = With(shard.Wanted, place.Node, place.Part, store);
@@ -97,7 +103,7 @@ internal sealed class PlacementBook
                 // Whoever leads the group later knows what is wanted, too: it does not take back who is dropped here. Placements.md.
                 ImmutableArray<Placement> listed = [.. shard.Wanted.Where(placement => placement.Part != ReplicaPart.None || report.Members.Any(member => member.Replica == placement.Replica))];
                 ImmutableArray<Placement> kept = listed.Length < shard.Wanted.Length ? WithCalledBack(listed, report.Members, shard.Copies) : listed;
-                kept = WithStandbys(kept, store);
+                if (!Table.SpreadsStandby) { kept = WithStandbys(shard with { Wanted = kept }, keyspaces, store); }
                 Write(shard with { Wanted = kept, WantedAt = kept == listed ? shard.WantedAt : at, Members = report.Members, MembersAt = report.At }, store);
                 break;
             case PlacementChange.Reinstate found when Table?.Find(found.Shard) is { } shard:
@@ -106,13 +112,23 @@ internal sealed class PlacementBook
             case PlacementChange.SkipIds when Table is not null:
                 _next += SkippedIds;
                 WriteCluster(store);
-                Assign(StandbyRoles.WithoutSwitch(Table), at, store); // A recovery calls a planned switch off.
+                Assign(StandbyRoles.WithoutSwitch(Table), keyspaces, at, store); // A recovery calls a switch off.
                 break;
             case PlacementChange.StandBy learner when Table is not null:
-                Assign(StandbyRoles.Enroll(Table, _cluster, learner.Node), at, store);
+                Assign(StandbyRoles.Enroll(Table, _cluster, learner.Node), keyspaces, at, store);
+                break;
+            case PlacementChange.SpreadStandby when Table is not null:
+                Table = Table.WithSpreadStandby();
+                WriteCluster(store);
+                break;
+            case PlacementChange.StandbyMove { Step: var step } when Table?.Find(step.Shard) is { } shard:
+                if (!StandbyPlaces.MayMove(Table, keyspaces, step)) { break; }
+                ImmutableArray<Placement> rest = With(shard.Wanted, step.From, ReplicaPart.None, store);
+                Want(shard, step.To == NodeId.None ? rest : With(rest, step.To, ReplicaPart.Learner, store), at, store);
+                WriteCluster(store);
                 break;
             case PlacementChange.Switch planned when Table is not null:
-                Assign(StandbyRoles.Switch(Table, _cluster, planned.To), at, store);
+                Assign(StandbyRoles.Switch(Table, _cluster, planned.To), keyspaces, at, store);
                 break;
             default: break;
         }
@@ -264,10 +280,11 @@ internal sealed class PlacementBook
                     wanted = With(wanted, member.Node, member.Part, store);
                 }
 
-                wanted = WithStandbys(wanted, store);
                 string label = own == 0 ? "" : Table.LabelOf(keyspace);
                 Write(new(shard, wanted, at, [], LogIndex.Zero) { Copies = own, Label = label }, store);
-                WriteCluster(store);
+                bool needsIndex = Table.SpreadsStandby && keyspace.RoleOf(shard).KeepsFiles;
+                if (needsIndex && Table.Find(keyspace.Shard) is { } index) { FillStandbys([index], after, at, store); }
+                FillStandbys([Table.Find(shard)!], after, at, store);
             }
         }
 
@@ -319,19 +336,24 @@ internal sealed class PlacementBook
         WriteCluster(store);
     }
 
-    private void Assign(MemberTraits[] members, LogIndex at, IStoreWriter store)
+    private void Assign(MemberTraits[] members, KeyspaceList keyspaces, LogIndex at, IStoreWriter store)
     {
         foreach (MemberTraits member in members) { Know(member, store); }
         foreach (MemberTraits member in StandbyRoles.Renumber(Table!)) { Know(member, store); }
-        if (members.Length == 0) { return; }
-        foreach (ShardPlacements shard in Table!.All) { Want(shard, WithStandbys(shard.Wanted, store), at, store); }
+        if (members.Length > 0) { FillStandbys(Table!.All, keyspaces, at, store); }
+    }
+
+    private void FillStandbys(
+        IEnumerable<ShardPlacements> shards, KeyspaceList keyspaces, LogIndex at, IStoreWriter store)
+    {
+        foreach (ShardPlacements one in shards) { Want(one, WithStandbys(one, keyspaces, store), at, store); }
         WriteCluster(store);
     }
 
-    // A standby member has a replica of every shard. One that votes there after a recovery keeps its vote.
-    private ImmutableArray<Placement> WithStandbys(ImmutableArray<Placement> wanted, IStoreReader store) =>
-        Table!.StandbyMembers.Where(member => !wanted.Any(one => one.Node == member && one.Part != ReplicaPart.None))
-            .Aggregate(wanted, (all, member) => With(all, member, ReplicaPart.Learner, store));
+    // A replica that votes on a standby member after a recovery keeps its vote.
+    private ImmutableArray<Placement> WithStandbys(ShardPlacements shard, KeyspaceList keyspaces, IStoreReader store) =>
+        StandbyPlaces.Missing(Table!, keyspaces, shard)
+            .Aggregate(shard.Wanted, (all, member) => With(all, member, ReplicaPart.Learner, store));
 
     private bool IsLeaving(NodeId node) => Table!.TraitsOf(node).Mode == MemberMode.Leaving;
 
@@ -367,7 +389,7 @@ internal sealed class PlacementBook
     private void WriteCluster(IStoreWriter store)
     {
         var value = new ByteWriter(64);
-        value.U8(Format);
+        value.U8(Table!.SpreadsStandby ? FormatWithSpreadStandby : Format);
         value.VarUInt(_next);
         Placement.WriteAll(value, _cluster);
         store.Put([ClusterKind], value.Written);

@@ -10,15 +10,35 @@ namespace Quorate.StateMachines.Transactions;
 /// </summary>
 internal static class StepOrder
 {
+    // These numbers are sent between standby members.
+    private const byte Fenced = 1;
+    private const byte Decided = 2;
+    private const byte Settled = 3;
+
     /// <inheritdoc cref="IShardTransactions.IsInTurn"/>
     public static bool IsInTurn(TransactionCommand? command, IStoreReader store, IOtherShards others) => command switch
     {
-        Decide decide => decide.Participants.All(
-            one => others.Shows(one.Shard, view => view.AppliedIndex >= one.PreparedIn)),
+        Decide decide => decide.Participants.All(one => others.Shows(one.Shard, new(one.PreparedIn))),
         Settle settle => settle.Attempts.All(one => IsDecided(one, store, others)),
         Forget forget => forget.Attempts.All(attempt => IsSettled(attempt, store, others)),
         _ => true,
     };
+
+    /// <inheritdoc cref="IShardTransactions.HasStep"/>
+    public static bool HasStep(ShardFact fact, IReadView view)
+    {
+        var attempt = new AttemptId(fact.Driver, fact.Sequence);
+        return fact.Step switch
+        {
+            Fenced => Fence.Of(view, attempt.Driver).Sequence >= attempt.Sequence,
+
+            // A Decide cannot commit behind its driver's forgotten number.
+            Decided => CommitRecord.Find(view, attempt) is not null
+                || Fence.Of(view, attempt.Driver).Forgotten >= attempt.Sequence,
+            Settled => StoredPart.Find(view, attempt)?.Header.PreparedIn != fact.Applied,
+            _ => false,
+        };
+    }
 
     private static bool IsDecided(Settlement settlement, IStoreReader store, IOtherShards others)
     {
@@ -28,21 +48,16 @@ internal static class StepOrder
         // A driver on a standby member outlives a takeover. Without the fence, its Decide would then commit.
         if (settlement.PreparedIn == Settlement.Fenced)
         {
-            return others.Shows(part.Coordinator, view => Fence.Of(view, attempt.Driver).Sequence >= attempt.Sequence);
+            return others.Shows(part.Coordinator, new(LogIndex.Zero, Fenced, attempt.Driver, attempt.Sequence));
         }
 
-        // No Decide follows any other abort. A Decide cannot commit behind its driver's forgotten number.
+        // No Decide follows any other abort.
         return part.PreparedIn != settlement.PreparedIn
-            || others.Shows(part.Coordinator, view => CommitRecord.Find(view, attempt) is not null
-                || Fence.Of(view, attempt.Driver).Forgotten >= attempt.Sequence);
+            || others.Shows(part.Coordinator, new(LogIndex.Zero, Decided, attempt.Driver, attempt.Sequence));
     }
 
+    // After a restart, the part is also absent until the participant has replayed its Prepare.
     private static bool IsSettled(AttemptId attempt, IStoreReader store, IOtherShards others) =>
         CommitRecord.Find(store, attempt) is not { } record || record.Reply.Participants.All(
-            one => others.Shows(one.Shard, view => HasSettled(view, attempt, one.PreparedIn)));
-
-    // After a restart, the part is also absent until the participant has replayed its Prepare.
-    private static bool HasSettled(IReadView participant, AttemptId attempt, LogIndex preparedIn) =>
-        participant.AppliedIndex >= preparedIn
-        && StoredPart.Find(participant, attempt)?.Header.PreparedIn != preparedIn;
+            one => others.Shows(one.Shard, new(one.PreparedIn, Settled, attempt.Driver, attempt.Sequence)));
 }

@@ -141,6 +141,9 @@ public sealed class TransactionBook : IShardTransactions
         StepOrder.IsInTurn(Decode(command), store, others);
 
     /// <inheritdoc/>
+    public bool HasStep(ShardFact fact, IReadView view) => StepOrder.HasStep(fact, view);
+
+    /// <inheritdoc/>
     public void NoteWrite(LogIndex entry, IStoreWriter store)
     {
         _head = _head with

@@ -33,6 +33,11 @@ internal sealed class RecoverCommand
         Description = "Let shards of which no replica survives start again without their data.",
     };
 
+    private readonly Option<bool> _allowPartial = new("--allow-partial")
+    {
+        Description = "Let standby members take over even if they lack a shard, or transactions could be half applied.",
+    };
+
     private readonly EndpointsOption _endpoints = Common.ClusterEndpoints();
     private readonly Option<double> _timeout = Common.Timeout(600, "until the shards serve again");
     private readonly Option<string> _format = Common.Format();
@@ -50,8 +55,8 @@ internal sealed class RecoverCommand
             + "unavailable, or if objects are lost or could not be checked.",
             "quorate recover", "quorate recover --user root --dry-run", "quorate recover --yes 5c1e07aa")
         {
-            command._dryRun, command._confirm, command._startEmpty, command._endpoints, command._timeout,
-            command._format,
+            command._dryRun, command._confirm, command._startEmpty, command._allowPartial, command._endpoints,
+            command._timeout, command._format,
         };
         verb.SetAction(async (parsed, stop) => (int)await command.RunAsync(parsed, stop));
         return verb;
@@ -108,13 +113,15 @@ internal sealed class RecoverCommand
     }
 
     private static async Task CarryOutAsync(
-        RpcClient client, PrintedPlan plan, TimeSpan timeout, TextWriter progress, CancellationToken stop)
+        RpcClient client, PrintedPlan plan, bool allowsPartial, TimeSpan timeout, TextWriter progress,
+        CancellationToken stop)
     {
         var request = new RecoveryStepRequest
         {
             Survivors = { plan.Plan.Survivors.Select(static member => member.Id) },
             GivenUp = { plan.Plan.GivenUp.Select(static member => member.Id) },
             StartEmpty = plan.StartsEmpty,
+            AllowPartial = allowsPartial,
         };
         string told = "";
         for (long start = Stopwatch.GetTimestamp(); ; await Task.Delay(BetweenSteps, stop))
@@ -210,6 +217,14 @@ internal sealed class RecoverCommand
 
         await RequireSilenceAsync();
         plan.Write(text);
+        if (plan.Plan.Gap.Length > 0 && !parsed.GetValue(_allowPartial))
+        {
+            throw new CliException(
+                ExitCode.Precondition,
+                $"Cannot take over: {TerminalText.Clean(plan.Plan.Gap)}. Nothing was changed. Start the standby "
+                + "members that are down, or accept this with --allow-partial.");
+        }
+
         if (plan.HasWork) { IdentifierReuse.WarnOfRecovery(await QuorumAdvice.FindStatusAsync(client, stop), text); }
         if (isDryRun || !plan.HasWork)
         {
@@ -233,7 +248,7 @@ internal sealed class RecoverCommand
             await RequireSilenceAsync();
         }
 
-        await CarryOutAsync(client, plan, timeout, error, stop);
+        await CarryOutAsync(client, plan, parsed.GetValue(_allowPartial), timeout, error, stop);
         await RecountChunksAsync(client, plan, stop);
         PlacementStatusResponse? after = await AwaitVerdictAsync(client, plan, stop);
         foreach (string line in SafetyText.Of(after ?? new())) { error.WriteLine(line); }

@@ -18,7 +18,7 @@ namespace Quorate.Cli.Tests.Kinds;
 public sealed class KindShapeTests
 {
     private static readonly string[] East = ["a", "b", "c"];
-    private static readonly string[] South = ["x", "y", "z"];
+    private static readonly string[] South = ["w", "x", "y", "z"];
 
     [Fact]
     public async Task Every_shape_serves_while_a_member_has_a_wrong_clock_and_is_paused_replaced_and_drained()
@@ -77,14 +77,22 @@ public sealed class KindShapeTests
         await cluster.CreateAsync();
         await Task.WhenAll(South.Select(cluster.JoinAsStandbyAsync));
         await AwaitStandbyAsync(cluster);
-
-        // Member x reads these writes from its own replicas, so it has them whatever its lag.
         await cluster.ServesAsync("x");
+        await cluster.ConvergeAsync();
+        await Eventually.HoldsAsync(async () =>
+        {
+            var map = (await cluster.NodeOf("a").PlacementsAsync())!;
+            Assert.Empty(map.StandbySteps);
+            Assert.All(
+                map.Keyspaces.Shards, one => Assert.Equal(map.Standby.FactorOf(one), map.Standby.HoldersOf(one).Count));
+            Assert.DoesNotContain(South, member => map.Keyspaces.Shards.All(cluster.NodeOf(member).Shows));
+            await cluster.RunAsync("cluster status");
+        });
         await cluster.LoseAsync("a", "b", "c", "d");
         await TakeOverAsync(cluster);
         await cluster.ServesAsync("z");
 
-        // The new full members have a replica of every site at first, and must then divide the sites among them.
+        // The new full members have several replicas of each site at first, and must then divide the sites among them.
         await cluster.SettleAsync(isCrowded: true);
         await cluster.ServesAsync("x");
     }

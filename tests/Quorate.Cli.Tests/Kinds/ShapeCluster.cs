@@ -13,7 +13,7 @@ namespace Quorate.Cli.Tests.Kinds;
 
 /// <summary>
 /// Whole servers in this process, with a keyspace for each shape of each kind. The members a, b and c are in the region
-/// east, d and e in west, and x, y and z in south. Any other member has no zone. The members a and d have three loops.
+/// east, d and e in west, and w to z in south. Any other member has no zone. The members a and d have three loops.
 /// </summary>
 internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
 {
@@ -202,7 +202,7 @@ internal sealed class ShapeCluster(params string[] founders) : IAsyncDisposable
         {
             "a" or "b" or "c" => [(SettingKeys.Zone, $"east/{member}")],
             "d" or "e" => [(SettingKeys.Zone, $"west/{member}")],
-            "x" or "y" or "z" => [(SettingKeys.Zone, $"south/{member}")],
+            "w" or "x" or "y" or "z" => [(SettingKeys.Zone, $"south/{member}")],
             _ => [],
         };
         (SettingKey, string)[] loops = member is "a" or "d" ? [(SettingKeys.Loops, "3")] : [];

@@ -34,7 +34,7 @@ public sealed class StepOrderTests
 
         public IStoreReader Flushed => this;
 
-        public bool Shows(ShardId shard, Func<IReadView, bool> fact) => fact(this);
+        public bool Shows(ShardId shard, ShardFact fact) => applied >= fact.Applied && StepOrder.HasStep(fact, this);
 
         public void Dispose()
         {

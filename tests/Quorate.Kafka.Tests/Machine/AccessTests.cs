@@ -170,6 +170,6 @@ public sealed class AccessTests
 
     private sealed class LaggingShards : IOtherShards
     {
-        public bool Shows(ShardId shard, Func<IReadView, bool> fact) => false;
+        public bool Shows(ShardId shard, ShardFact fact) => false;
     }
 }

@@ -15,6 +15,16 @@ namespace Quorate.S3.Tests.Upkeep;
 /// <summary>The chunks of a standby region. Members 0 to 2 begin as the voters, and members 3 to 5 stand by.</summary>
 public class StandbyChunkTests
 {
+    [Fact]
+    public void The_holders_of_a_spread_volume_prefer_different_fragments()
+    {
+        int[] numbers = [1, 4, 5];
+        IEnumerable<MemberTraits> holders =
+            numbers.Select(static one => new MemberTraits(new((ulong)one), "", Weight: 1) { StandbyNumber = one });
+        Assert.Equal(
+            [0, 2, 1], StandbyFragments.Number(holders, 3).Select(static one => StandbyFragments.OwnOf(one.Number, 3)));
+    }
+
     [Theory]
     [InlineData(0, 0, 3)]
     [InlineData(2, 1, 2)]

@@ -18,10 +18,66 @@ internal static partial class PlantedBugs
         new("given-up-members-are-not-called", 0, "SideWatch.Questions",
             "isPrompted || isGivenUp || mayKnowMore", "isPrompted || mayKnowMore") { Scenario = "standby" },
         new("standby-decides-before-the-prepare", 0, "StepOrder.IsInTurn",
-            "view.AppliedIndex >= one.PreparedIn", "true") { Scenario = "standby" },
+            "new(one.PreparedIn)", "new(LogIndex.Zero)") { Scenario = "standby" },
         new("standby-settles-before-the-decision", 0, "StepOrder.IsInTurn",
             "IsDecided(one, store, others)", "true") { Scenario = "standby" },
+        new("spread-standby-asks-no-other-member", 0, "StandbyGate.Shows",
+            "return Awaited is null;", "Awaited = null; return true;")
+        {
+            Scenario = "standby",
+            From = 100_000_000,
+        },
+        new("spread-standby-relies-on-one-witness", 0, "RegionQuestions.Count",
+            "sent.Witnesses.Count < needed", "sent.Witnesses.Count < Math.Min(1, needed)")
+        {
+            Test = OfTakeover("A_step_on_one_of_three_standby_replicas_is_not_relied_on"),
+        },
+        new("spread-standby-takes-over-without-witnesses", 0, "TakeoverRules.DoubtAboutWitnesses",
+            "missing.Length > 0", "missing.Length > replicas")
+        {
+            Test = OfTakeover("A_takeover_without_two_of_three_standby_replicas_is_refused"),
+        },
+        new("spread-standby-takes-over-without-a-shard", 0, "RecoveryPlanner.Judge",
+            "shard.IsLost", "false")
+        {
+            Test = OfTakeover("A_takeover_without_a_shard_is_refused"),
+        },
+        new("spread-standby-seals-before-all-rest", 0, "StandbyWatch.Seal",
+            " || (Spreads && own != restsAt)", "")
+        {
+            Test = OfTakeover("No_standby_member_seals_while_another_may_have_the_step_that_it_waits_for"),
+        },
+        new("spread-standby-trusts-a-snapshot", 0, "TakeoverRules.DoubtAbout",
+            "one.Ungated > gated", "false")
+        {
+            Test = OfTakeover("A_takeover_is_refused_if_only_the_snapshot_of_a_moving_replica_has_a_step"),
+        },
+        new("spread-standby-verifies-only-its-own-shards", 0, "StandbyWatch.HasCaughtUp",
+            "return _confirmed.Contains(question);", "return true;")
+        {
+            Test = OfTakeover("A_takeover_is_refused_if_only_the_snapshot_of_a_moving_replica_has_a_step"),
+        },
+        new("spread-standby-drops-a-replica-early", 0, "StandbyWatch.StageOf",
+            "CopyStage.Filled", "CopyStage.Current")
+        {
+            Test = OfTakeover("A_standby_replica_stays_until_its_successor_is_current"),
+        },
+        new("spread-standby-forgets-a-dropped-witness", 0, "TakeoverRules.DoubtAboutWitnesses",
+            "&& IsGone(one)", "&& IsGone(one) && replicas < 0")
+        {
+            Test = OfTakeover("A_takeover_is_refused_if_a_dropped_standby_replica_was_ahead_of_its_successor"),
+        },
+        new("spread-standby-awaits-only-local-chunks", 0, "StandbyIndex.FindArrivedAsync",
+            "=> HasArrived(i)", "=> HasArrived(i) || keeper is null")
+        {
+            Scenario = "standby",
+            From = 100_000_000,
+        },
     ];
+
+    private static OtherTest OfTakeover(string method) => new(
+        "Quorate.Simulation.Tests", $"Quorate.Simulation.Tests.RecoveryTests.{method}",
+        "particular standby replicas must lag, move or fail within one transaction");
 
     private static ImmutableArray<PlantedBug> InMembers =>
     [

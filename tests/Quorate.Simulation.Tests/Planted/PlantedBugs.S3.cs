@@ -16,7 +16,7 @@ internal static partial class PlantedBugs
     private static ImmutableArray<PlantedBug> InTakeovers =>
     [
         new("s3-a-standby-index-does-not-wait-for-chunks", 0, "StandbyIndex.FindArrivedAsync",
-            "ChunkCensus.Has(files, i, needed)", "true"),
+            "=> HasArrived(i)", "=> HasArrived(i) || i >= 0"),
         new("s3-a-standby-member-deletes-files-ahead-of-its-index", 0, "DroppedFiles.HandleAsync",
             "node.IsStandby()", "false"),
     ];

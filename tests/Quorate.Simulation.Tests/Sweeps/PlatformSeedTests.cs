@@ -22,6 +22,11 @@ public sealed class PlatformSeedTests
     [Trait("Category", "Long")]
     public void An_old_region_that_serves_stops_when_the_link_returns() => Sweep.Run("standby", [14, 59, 94]);
 
+    [Fact]
+    [Trait("Category", "Long")]
+    public void A_standby_region_that_spreads_its_shards_holds() =>
+        Sweep.Run("standby", [100_000_000, 100_000_001, 100_000_002, 100_000_004]);
+
     // This is the scenario of a hundred nodes with thirty, which take seconds and not a minute.
     [Fact]
     [Trait("Category", "Long")]

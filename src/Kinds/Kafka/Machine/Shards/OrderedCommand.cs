@@ -49,7 +49,7 @@ public static class OrderedCommand
         {
             var shard = new ShardId(command.U64());
             var index = new LogIndex(command.U64());
-            if (!others.Shows(shard, view => view.AppliedIndex >= index)) { return false; }
+            if (!others.Shows(shard, new(index))) { return false; }
         }
 
         return true;

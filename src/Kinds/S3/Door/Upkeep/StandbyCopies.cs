@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
+using Quorate.Node;
 using Quorate.S3.Door.Chunks;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Chunks;
@@ -53,8 +54,13 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
         long since => TimeSpan.FromTicks(Math.Max(0, _context.Now.Ticks - since)).TotalSeconds,
     };
 
+    /// <summary>The lag, or null until it has had all chunks since the holders last changed. Any thread.</summary>
+    public double? LagOnceCopied => IsOutdated || CopiedAt == ReplicaProgress.NotYet ? null : LagSeconds;
+
     /// <summary>See <see cref="ReplicaProgress.CopiedAt"/>. Any thread.</summary>
     public long CopiedAt => Volatile.Read(ref _copiedAt);
+
+    private IReadOnlyList<NodeId> Holders => _context.Node.StandbyRegion().HoldersOf(volume.Shard);
 
     /// <summary>Takes the member's current role. Returns true if the whole ledger must be compared again.</summary>
     /// <param name="files">The files of a scan.</param>
@@ -151,13 +157,13 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
     private (NodeId Node, int Number)[] FindMembers() =>
         _context.Node.PlacementMap is { } map && map.IsStandby(_context.Node.Node)
         && _context.Node.StatusOf(volume.Shard) is { IsLearner: true }
-            ? [.. map.StandbyMembers.Where(id => id == _context.Node.Node || _context.Node.IsConnectedTo(id))
-                .Select(id => (id, map.TraitsOf(id).StandbyNumber))]
+            ? [.. StandbyFragments.Number(Holders.Append(_context.Node.Node).Select(map.TraitsOf), _fragments)
+                .Where(one => one.Node == _context.Node.Node || _context.Node.IsConnectedTo(one.Node))]
             : [];
 
     // The index waits for k members, and no file is deleted meanwhile, so further copies would fill the disk.
     private bool IsIndexStalled() => _members.Length < volume.Volume.Erasure.Data
-        && _context.Node.PlacementMap?.StandbyMembers.Count() >= volume.Volume.Erasure.Data
+        && Holders.Count >= volume.Volume.Erasure.Data
         && _context.Node.Volumes.GateOf(volume.Index) is { IsWaiting: true };
 
     private bool IsWanted(LedgerRow row, VolumeStatus status) =>

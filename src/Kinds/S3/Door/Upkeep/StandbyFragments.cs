@@ -1,3 +1,5 @@
+using Quorate.Core;
+
 namespace Quorate.S3.Door.Upkeep;
 
 /// <summary>What a standby member has of one erasure-coded chunk.</summary>
@@ -10,6 +12,26 @@ internal static class StandbyFragments
 {
     /// <summary>The fragment that a member prefers, and that it never gives up.</summary>
     public static int OwnOf(int number, int fragments) => (number - 1) % fragments;
+
+    /// <summary>
+    /// Numbers the holders of a volume, and returns them in order of id. Each keeps its number in the region, unless a
+    /// lower one selects the same fragment and another fragment is free.
+    /// </summary>
+    public static IEnumerable<(NodeId Node, int Number)> Number(IEnumerable<MemberTraits> holders, int fragments)
+    {
+        MemberTraits[] all = [.. holders.Distinct().OrderBy(static one => one.StandbyNumber)];
+        var free = new Queue<int>(
+            Enumerable.Range(0, fragments).Except(all.Select(one => OwnOf(one.StandbyNumber, fragments))));
+        HashSet<int> taken = [];
+        List<(NodeId Node, int Number)> numbered = [];
+        foreach (MemberTraits holder in all)
+        {
+            bool keeps = taken.Add(OwnOf(holder.StandbyNumber, fragments)) || free.Count == 0;
+            numbered.Add((holder.Node, keeps ? holder.StandbyNumber : free.Dequeue() + 1));
+        }
+
+        return numbered.OrderBy(static one => one.Node);
+    }
 
     /// <summary>The fragment that a member should have. It gives one up only to a member that will keep it.</summary>
     public static int Choose(StandbyHolder member, StandbyHolder[] all, int fragments)

@@ -20,12 +20,14 @@ internal sealed class StandbyIndex(
 
     // For each chunk that is awaited no longer: zero if it has arrived, or else the entry by which it was deleted.
     private readonly Dictionary<ChunkId, LogIndex> _settled = [];
+    private long _polls;
 
     /// <summary>Works until nothing waits any more.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         while (gate.IsWaiting && context.Node.Volumes.GateOf(index) == gate)
         {
+            _polls++;
             LogIndex offered = gate.OfferedSnapshot;
             if (offered > gate.ReleasedSnapshot && await HasAllChunksAsync(stop).ConfigureAwait(false))
             {
@@ -104,24 +106,51 @@ internal sealed class StandbyIndex(
         gate.Released = LogIndex.Max(gate.Released, last);
     }
 
-    // The members whose files count, beginning with this one, and how many of them a read needs.
+    // The members whose files count, beginning with this one if it is among them, and how many must have a chunk.
     private (NodeId[] Members, int Needed) HoldersOf(KeyspaceVolume volume)
     {
-        IEnumerable<NodeId> others = volume.Erasure.IsNone ? [] : context.Node.PlacementMap?.StandbyMembers ?? [];
-        NodeId[] members = [.. others.Prepend(context.Node.Node).Distinct()];
+        (NodeId self, StandbyLayout layout) = (context.Node.Node, context.Node.StandbyRegion());
+        NodeId[] members = [.. layout.HoldersOf(volume.Shard).OrderBy(one => one != self)];
+        if (layout.ReplicasOf(volume.Shard) >= layout.Members.Count)
+        {
+            if (volume.Erasure.IsNone) { return ([self], 1); }
+            members = [.. members.Prepend(self).Distinct()];
+        }
 
         // A region that is too small for the code can never read the chunk.
-        return (members, members.Length < volume.Erasure.Data ? 1 : Math.Max(1, volume.Erasure.Data));
+        return (members, volume.Erasure.IsNone ? layout.WitnessesOf(volume.Shard)
+            : members.Length < volume.Erasure.Data ? 1
+            : volume.Erasure.Data);
     }
 
     private async Task FindArrivedAsync(ShardId volume, ChunkId[] ids, CancellationToken stop)
     {
-        if (keepers.Find(volume) is not { } keeper) { return; }
-        (NodeId[] members, int needed) = HoldersOf(keeper.Volume.Volume);
+        VolumeKeeper? keeper = keepers.Find(volume);
+        if ((keeper?.Volume.Volume ?? Elsewhere(volume)) is not { } known) { return; }
+        (NodeId[] members, int needed) = HoldersOf(known);
+        if (await MayLoseHolderAsync(volume, members, stop).ConfigureAwait(false)) { needed++; }
         int?[]?[] files = await Task.WhenAll(members.Select(member =>
             replicas.FragmentsAsync(member, volume, ids, isDurable: true, stop).AsTask())).ConfigureAwait(false);
-        foreach (ChunkId id in ids.Where((_, i) => ChunkCensus.Has(files, i, needed))) { _settled[id] = LogIndex.Zero; }
-        keeper.Standby.Prefer([.. ids.Where((_, i) => files[0]?[i] is null)]);
+        foreach (ChunkId id in ids.Where((_, i) => HasArrived(i))) { _settled[id] = LogIndex.Zero; }
+        keeper?.Standby.Prefer([.. ids.Where((_, i) => files.FirstOrDefault()?[i] is null)]);
+
+        bool HasArrived(int i) => known.Erasure.IsNone
+            ? files.Count(one => one?[i] is not null) >= needed
+            : ChunkCensus.Has(files, i, needed);
+    }
+
+    private KeyspaceVolume? Elsewhere(ShardId volume) => context.Node.PlacementMap is { SpreadsStandby: true }
+        ? context.Node.Keyspaces.Find(volume)?.VolumeOf(volume)
+        : null;
+
+    // Once the target of a move has caught up, the planner may drop any holder.
+    private async Task<bool> MayLoseHolderAsync(ShardId volume, NodeId[] members, CancellationToken stop)
+    {
+        int factor = context.Node.StandbyRegion().FactorOf(volume);
+        if (members.Length <= factor || Elsewhere(volume) is null) { return false; }
+        ReplicaProgress?[] all = await Task.WhenAll(
+            members.Select(one => replicas.ProgressAsync(one, volume, stop).AsTask())).ConfigureAwait(false);
+        return all.Count(static one => one is { CopiedAt: not ReplicaProgress.NotYet }) > factor;
     }
 
     // A chunk is added to its ledger before the index names it. If a current ledger lacks it, it will never arrive.
@@ -138,6 +167,19 @@ internal sealed class StandbyIndex(
                 rows.RemoveAll(row => status.HealthOf(row.Set) == ChunkHealth.Lost);
                 ids = [.. ids.Except(rows.Select(static row => row.Id))];
             }
+        }
+        else if (Elsewhere(volume) is not null)
+        {
+            // The ledger is in the other region, and most chunks arrive sooner than its answer.
+            if (_polls % CopyPolls != 0
+                || await context.Volumes.FreshStatusAsync(volume, stop).ConfigureAwait(false) is not { } fresh
+                || await context.Volumes.FindAsync(volume, ids, true, stop).ConfigureAwait(false) is not { } rows)
+            {
+                return;
+            }
+
+            rows.RemoveAll(row => fresh.HealthOf(row.Set) == ChunkHealth.Lost);
+            ids = [.. ids.Except(rows.Select(static row => row.Id))];
         }
         else if (await ReadKeyspaceAsync(stop).ConfigureAwait(false) is not { } map || map.VolumeOf(volume) is not null)
         {

@@ -60,6 +60,7 @@ internal sealed class StorageUpkeep
         while (Keyspaces.Length == 0) { await _context.Scheduler.NextPassAsync(Tick, stop).ConfigureAwait(false); }
         _context.Node.Volumes.KeepReplicasWhile(volume =>
             UpkeepContext.WasRecovered(_context.Node) && _keepers.Find(volume)?.MayHaveUnrecordedFiles != false);
+        _context.Node.Volumes.MeasureCopiesWith(volume => _keepers.Find(volume)?.Standby.LagOnceCopied);
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Func<CancellationToken, Task>[] loops =
             [FollowAsync, CompareAsync, CompareAsync, RepairAsync, RepairAsync, ScrubAsync];

@@ -1,0 +1,165 @@
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>Asks whether the replicas of a shard show a fact.</summary>
+internal readonly record struct FactQuestion(ShardId Shard, ShardFact Fact)
+{
+    private static readonly LogIndex Unreachable = new(ulong.MaxValue);
+
+    /// <summary>True if a replica confirms it only by serving a later read.</summary>
+    public bool NeedsRead => Fact.Applied == Unreachable;
+
+    /// <summary>Asks whether the replicas have caught up. The session and the time make the question unique.</summary>
+    public static FactQuestion CaughtUp(ShardId shard, ulong session, long time) =>
+        new(shard, new(Unreachable, Driver: session, Sequence: unchecked((ulong)time)));
+}
+
+/// <summary>What an item about a <see cref="FactQuestion"/> says. The numbers are sent.</summary>
+internal enum QuestionStep : byte
+{
+    Asked = 0,
+    Confirmed = 1,
+    NotYet = 2,
+}
+
+/// <summary>
+/// Asks other standby members about the shards that this one does not hold, and answers their questions. Both sides
+/// forget a question that is not repeated. It runs on the system loop. See Standby.md.
+/// </summary>
+internal sealed class RegionQuestions(NodeCore node)
+{
+    private readonly Dictionary<FactQuestion, Sent> _sent = [];
+    private readonly Dictionary<(NodeId From, FactQuestion Question), Received> _received = [];
+
+    private long Timeout => (long)node.Config.Raft.ElectionTicks * node.Config.TickMilliseconds;
+
+    /// <summary>Sends or repeats a question.</summary>
+    /// <param name="asker">The shard whose gate waits; default if <see cref="StandbyWatch"/> does.</param>
+    /// <param name="question">The question.</param>
+    public void Ask(ShardId asker, FactQuestion question)
+    {
+        if (!_sent.TryGetValue(question, out Sent? sent)) { _sent[question] = sent = new(); }
+        sent.Askers.Add(asker);
+        sent.RepeatedAt = node.Milliseconds;
+
+        // A map that waits may be too old to know the holders.
+        StandbyLayout layout = node.Standby.Layout;
+        bool asksAll = node.View.IsSealing || asker == ShardId.Cluster;
+        foreach (NodeId member in asksAll ? layout.Members : layout.HoldersOf(question.Shard))
+        {
+            Send(member, QuestionStep.Asked, question, LogIndex.Zero);
+        }
+    }
+
+    /// <summary>The last entry as of which a replica did not show the fact.</summary>
+    public LogIndex DeniedAt(FactQuestion question) => _sent.GetValueOrDefault(question)?.DeniedAt ?? LogIndex.Zero;
+
+    /// <summary>Takes a question or an answer.</summary>
+    public void Receive(NodeId from, QuestionStep step, FactQuestion question, LogIndex applied)
+    {
+        if (step == QuestionStep.Asked)
+        {
+            if (!_received.TryGetValue((from, question), out Received? received))
+            {
+                _received[(from, question)] = received = new(node.Milliseconds + (question.NeedsRead ? 0 : Timeout));
+            }
+
+            received.RepeatedAt = node.Milliseconds;
+            if (!TryConfirm(from, question, received) && node.View.IsSealing)
+            {
+                Send(from, QuestionStep.NotYet, question, received.CheckedAt);
+            }
+        }
+        else if (_sent.TryGetValue(question, out Sent? sent))
+        {
+            if (step == QuestionStep.Confirmed) { Count(from, question, sent); }
+            else { sent.DeniedAt = LogIndex.Max(sent.DeniedAt, applied); }
+        }
+    }
+
+    /// <summary>A replica has applied more.</summary>
+    public void Answer()
+    {
+        foreach (((NodeId from, FactQuestion question), Received received) in _received)
+        {
+            if (node.Peek(question.Shard)?.Applied > received.CheckedAt) { TryConfirm(from, question, received); }
+        }
+    }
+
+    /// <summary>Forgets old questions, and lets the replicas catch up for which others have waited long.</summary>
+    public void Tick()
+    {
+        long expired = node.Milliseconds - (3 * Timeout);
+        foreach ((FactQuestion question, Sent sent) in _sent)
+        {
+            if (sent.RepeatedAt < expired) { _sent.Remove(question); }
+        }
+
+        if (_received.Count == 0) { return; }
+        SortedSet<ShardId> overdue = [];
+        foreach (((NodeId From, FactQuestion Question) key, Received received) in _received)
+        {
+            if (received.RepeatedAt < expired) { _received.Remove(key); }
+            else if (received.ReadAfter < node.Milliseconds) { overdue.Add(key.Question.Shard); }
+        }
+
+        foreach (ShardId shard in overdue) { node.Renew(shard); }
+    }
+
+    private void Count(NodeId witness, FactQuestion question, Sent sent)
+    {
+        // In a takeover only survivors answer, and the shard continues from the best of them.
+        int needed = node.View.IsSealing ? 1 : node.Standby.Layout.WitnessesOf(question.Shard);
+        sent.Witnesses.Add(witness);
+        if (sent.Witnesses.Count < needed) { return; }
+        _sent.Remove(question);
+        foreach (ShardId asker in sent.Askers)
+        {
+            if (asker == default) { node.Standby.Confirm(question); }
+            else { node.SendTo(asker, replica => replica.Gate.Confirm(question)); }
+        }
+    }
+
+    private bool TryConfirm(NodeId asker, FactQuestion question, Received received)
+    {
+        if (!node.Keyspaces.IsDeleted(question.Shard))
+        {
+            if (node.Peek(question.Shard) is not { Gate.HasData: true } replica) { return false; }
+            bool isShown = replica.Gate.Has(question.Fact, out LogIndex applied);
+            received.CheckedAt = applied;
+            if (!isShown && !(replica.LastServedRound?.AskedAt > received.ReadAfter)) { return false; }
+        }
+
+        _received.Remove((asker, question));
+        Send(asker, QuestionStep.Confirmed, question, LogIndex.Zero);
+        return true;
+    }
+
+    private void Send(NodeId to, QuestionStep step, FactQuestion question, LogIndex applied)
+    {
+        if (to == node.Config.Node) { Receive(to, step, question, applied); }
+        else { PeerFrame.AddQuestion(node.FrameTo(to), step, question, applied); }
+    }
+
+    private sealed class Sent
+    {
+        public SortedSet<ShardId> Askers { get; } = [];
+
+        public SortedSet<NodeId> Witnesses { get; } = [];
+
+        public LogIndex DeniedAt { get; set; }
+
+        public long RepeatedAt { get; set; }
+    }
+
+    private sealed class Received(long readAfter)
+    {
+        /// <summary>A replica that serves a read from after this time has all that the asker can wait for.</summary>
+        public long ReadAfter => readAfter;
+
+        public LogIndex CheckedAt { get; set; }
+
+        public long RepeatedAt { get; set; }
+    }
+}

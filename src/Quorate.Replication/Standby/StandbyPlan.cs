@@ -1,0 +1,135 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Replication;
+
+/// <summary>How far a standby replica has come. The numbers are sent.</summary>
+internal enum CopyStage : byte
+{
+    /// <summary>It has had no data for some time, so nothing relies on it.</summary>
+    Empty = 0,
+
+    /// <summary>It lacks its first snapshot, or its files.</summary>
+    Copying = 1,
+
+    /// <summary>It has data, but lags or is not verified.</summary>
+    Filled = 2,
+
+    /// <summary>It can take the place of another replica.</summary>
+    Current = 3,
+}
+
+/// <summary>What a standby member reports about a replica, as of a <see cref="ShardPlacements.WantedAt"/>.</summary>
+internal readonly record struct StandbyCopy(LogIndex WantedAt, CopyStage Stage);
+
+/// <summary>
+/// Places the replicas of the standby region by the rules of <see cref="PlacementPlan"/>, as if the standby members
+/// were the cluster. A move adds a replica, and a later step drops the surplus. See Standby.md.
+/// </summary>
+internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts> nodes, KeyspaceList keyspaces)
+{
+    private readonly StandbyLayout _layout = new(table, keyspaces);
+    private readonly Dictionary<NodeId, NodeFacts> _members = nodes.ToDictionary(static member => member.Node);
+
+    /// <summary>The next steps, at most one for each shard.</summary>
+    public ImmutableArray<PlacementStep> Make(PlacementLimits limits)
+    {
+        bool isSwitching = nodes.Any(static member => member.Traits.Standby == StandbyRole.Promoting);
+        if (!table.SpreadsStandby || isSwitching || !_layout.Members.All(_members.ContainsKey)) { return []; }
+        ShardPlacements[] shards =
+            [.. table.All.Where(shard => _layout.ReplicasOf(shard.Shard) < _layout.Members.Count).Select(InRegion)];
+        if (shards.Length == 0) { return []; }
+        Dictionary<ShardId, HeldShard> sizes = nodes.SelectMany(static member => member.Load?.Shards ?? [])
+            .OrderByDescending(static held => held.Bytes).DistinctBy(static held => held.Shard)
+            .ToDictionary(static held => held.Shard);
+        ImmutableArray<NodeFacts> members = [.. _layout.Members.Select(one => AsFull(_members[one], shards, sizes))];
+        PlacementTable region = shards.Aggregate(PlacementTable.Empty, static (all, one) => all.With(one));
+        var draft = new PlanDraft(region, members, limits);
+
+        // The planner would not drop the replica for whose sake another one was added.
+        IEnumerable<PlacementStep> drops =
+            from shard in shards.Where(shard => HasSurplus(shard) && MayChange(shard.Shard))
+            from holder in PlanDraft.HoldersOf(shard)
+            where (IsStuck(holder) || draft.PercentOf(holder) > limits.FullPercent) && MayDrop(shard, holder)
+            select new PlacementStep(
+                PlacementReason.Surplus, shard.Shard, shard.WantedAt, NodeId.None, holder, draft.SizeOf(shard));
+        List<PlacementStep> steps = [.. drops];
+        foreach (PlacementStep step in PlacementPlan.Make(region, members, limits, new HashSet<ShardId>()).Steps)
+        {
+            ShardPlacements shard = region.Find(step.Shard)!;
+            if (!MayChange(step.Shard)) { continue; }
+            if (step.To == NodeId.None)
+            {
+                if (MayDrop(shard, step.From)) { steps.Add(step); }
+            }
+            else if (StageOf(shard, step.From) == CopyStage.Empty) { steps.Add(step); }
+            else if (step.Reason != PlacementReason.FullDisk || IsStuck(step.From)
+                || !shards.Any(other => HasSurplus(other) && other.On(step.From) is not null))
+            {
+                steps.Add(step with { From = NodeId.None });
+            }
+        }
+
+        return [.. steps.DistinctBy(static step => step.Shard).Take(limits.MostSteps)];
+    }
+
+    private static bool HasSurplus(ShardPlacements shard) => shard.Wanted.Length > shard.Copies;
+
+    // A member counts with the full size of its replicas, even while it still copies them.
+    private static NodeFacts AsFull(NodeFacts member, ShardPlacements[] shards, Dictionary<ShardId, HeldShard> sizes)
+    {
+        member = member with { IsVoter = true, Traits = member.Traits with { Standby = StandbyRole.None } };
+        if (member.Load is not { } load) { return member; }
+        ShardPlacements[] own =
+            [.. shards.Where(one => one.On(member.Node) is not null && sizes.ContainsKey(one.Shard))];
+
+        // The planner itself adds those that it sees under way.
+        long coming = own.Where(one => member.Copies.GetValueOrDefault(one.Shard).Stage < CopyStage.Filled
+                && (one.Members.IsEmpty || one.Members.Any(replica => replica.Node == member.Node)))
+            .Select(one => sizes[one.Shard]).Where(static held => held.Volume is null).Sum(static held => held.Bytes);
+        return member with
+        {
+            Load = load with { FreeBytes = load.FreeBytes - coming, Shards = [.. own.Select(one => sizes[one.Shard])] },
+        };
+    }
+
+    // The planner leaves a shard alone whose members differ from the wanted ones.
+    private ShardPlacements InRegion(ShardPlacements shard)
+    {
+        ImmutableArray<Placement> wanted =
+            [.. _layout.HoldersOf(shard.Shard).Select(one => shard.On(one)!.Value with { Part = ReplicaPart.Voter })];
+        int factor = _layout.FactorOf(shard.Shard);
+        bool isCopying = wanted.Length != factor && wanted is [_, .., var newest] && !IsStuck(newest.Node)
+            && StageOf(shard, newest.Node) < CopyStage.Filled;
+        bool waits = !MayChange(shard.Shard) || (wanted.Length > factor
+            && wanted.Any(one => !IsStuck(one.Node) && StageOf(shard, one.Node) != CopyStage.Current));
+        return shard with
+        {
+            Wanted = wanted,
+            Members = isCopying ? wanted[..^1] : waits ? [] : wanted,
+            Copies = factor,
+            Label = _layout.Members.Count(one => _members[one].Has(shard.Label)) >= factor ? shard.Label : "",
+        };
+    }
+
+    private bool MayChange(ShardId id) => table.Find(id) is { } shard && shard.Wanted.SequenceEqual(shard.Members)
+        && !(keyspaces.Find(id)?.Splitting is { } split && (split.Parent == id || split.Child.Shard == id));
+
+    // While some replicas are stuck, their successors may be unable to become current.
+    private bool MayDrop(ShardPlacements shard, NodeId holder)
+    {
+        NodeId[] others = [.. PlanDraft.HoldersOf(shard).Where(other => other != holder)];
+        return others.Count(other => StageOf(shard, other) == CopyStage.Current) >= shard.Copies
+            || (IsStuck(holder) && others.Length >= shard.Copies && others.Any(other => !IsStuck(other))
+                && others.All(other => IsStuck(other) || StageOf(shard, other) >= CopyStage.Filled));
+    }
+
+    private bool IsStuck(NodeId member) => _members[member] is { IsLost: true } or { RefusesWrites: true };
+
+    // Only a report about the present replicas can justify a drop.
+    private CopyStage StageOf(ShardPlacements shard, NodeId member) =>
+        _members.GetValueOrDefault(member) is { IsHeard: true } facts
+        && facts.Copies.TryGetValue(shard.Shard, out StandbyCopy copy) && copy.WantedAt == shard.WantedAt
+            ? copy.Stage
+            : CopyStage.Copying;
+}
