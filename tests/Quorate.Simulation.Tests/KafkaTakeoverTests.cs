@@ -23,10 +23,12 @@ public sealed class KafkaTakeoverTests
 
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(60);
 
-    [Fact]
-    public void A_commit_that_is_ahead_of_its_records_is_lost_as_a_whole()
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(1, 2)]
+    public void A_commit_that_is_ahead_of_its_records_is_lost_as_a_whole(int replicas, int standbys)
     {
-        using var regions = new Regions(replicas: 0);
+        using var regions = new Regions(replicas, standbys);
         regions.Begin();
         regions.Produce(0);
         regions.CutOff(regions.ShardOf(1));
@@ -48,10 +50,12 @@ public sealed class KafkaTakeoverTests
     }
 
     // Goal: the first shard must not forget the commit while another shard lacks its marker.
-    [Fact]
-    public void A_commit_that_is_ahead_of_one_marker_is_kept_as_a_whole()
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(1, 2)]
+    public void A_commit_that_is_ahead_of_one_marker_is_kept_as_a_whole(int replicas, int standbys)
     {
-        using var regions = new Regions(replicas: 0);
+        using var regions = new Regions(replicas, standbys);
         regions.Begin();
         regions.Produce(0);
         regions.Produce(1);
@@ -71,7 +75,7 @@ public sealed class KafkaTakeoverTests
         Assert.Equal((1, 1, Offset), regions.TakeOver());
     }
 
-    // Three full members, one standby member, and a producer with one connection.
+    // Three full members, the standby members, and a producer with one connection.
     private sealed class Regions : IDisposable
     {
         private const string Topic = "t";
@@ -79,25 +83,26 @@ public sealed class KafkaTakeoverTests
         private const string GroupId = "g";
 
         private readonly SimCluster _cluster;
-        private readonly SimNode _standby;
+        private readonly SimNode[] _standbys;
         private readonly Keyspace _keyspace;
         private readonly SimKafkaLink _link;
         private long _producer;
         private short _epoch;
 
         // With 0 replicas, all members hold all shards, and each shard gets a leader of its own.
-        public Regions(int replicas)
+        public Regions(int replicas, int standbys = 1)
         {
             var options = new SimOptions
             {
-                Spares = 1,
+                Spares = standbys,
+                SpreadsStandby = standbys > 1,
                 HasStandby = true,
                 ClusterGroup = true,
                 PlacesCopies = true,
                 Layout = [new SimKeyspace("events", KafkaKind.Machine) { Shards = 3, Replicas = replicas }],
             };
             _cluster = SimCluster.Start(1, options);
-            _standby = _cluster.Nodes[^1];
+            _standbys = [.. _cluster.Nodes[3..]];
             _cluster.ClientLinks.HoldPerMille = 0;
             var recovery = new RecoveryInvariant(_cluster, losesWrites: true);
             _cluster.Recovery = recovery;
@@ -109,10 +114,11 @@ public sealed class KafkaTakeoverTests
             _keyspace = _cluster.Created.Find("events")!;
             ShardId[] shards = [.. _keyspace.Shards];
             for (int i = 0; replicas == 0 && i < shards.Length; i++) { Lead(shards[i], _cluster.Nodes[i]); }
+            if (standbys > 1) { Lead(First, _cluster.Nodes.First(node => !shards[1..].Any(node.Core!.Shows))); }
 
             SimKafkaDoor door = _cluster.KafkaOf(First);
             Pass(seconds: 3);
-            _cluster.RunUntil(_ => _standby.Core!.Survey().Standby == StandbyState.Consistent, Within);
+            _cluster.RunUntil(_ => Surveys().All(static survey => survey.IsConsistentStandby), Within);
             SimNode member = _cluster.Nodes.First(node => replicas == 0 || !node.Core!.Shows(shards[1]));
             _link = SimKafkaLink.TryOpen(door, _cluster.ClientLinks.NextClient(), member.Index, new Prng(1))!;
             _link.ClientId = Listings.CommandLineClientId; // Its member forwards the records.
@@ -165,7 +171,7 @@ public sealed class KafkaTakeoverTests
         public void Produce(int place)
         {
             var batch = new ByteWriter();
-            StreamRecord[] records = [new(null, "value"u8.ToArray()) { Time = _standby.Clock.WallMillis }];
+            StreamRecord[] records = [new(null, "value"u8.ToArray()) { Time = _standbys[0].Clock.WallMillis }];
             RecordBatch.Write(batch, records, _producer, _epoch, sequence: 0, BatchAttributes.Transactional);
             WireReader answer = Send(0, 7, to => SimProducer.WriteRequest(to, Id, -1, Topic, place, batch.ToArray()));
             Assert.Equal(StreamError.None, SimProducer.ReadAnswer(answer).Error);
@@ -189,17 +195,17 @@ public sealed class KafkaTakeoverTests
             CatchUp();
             SimNode leader = _cluster.LeaderOf(shard)!;
             Assert.Equal(shard, Assert.Single(_keyspace.Shards, each => _cluster.LeaderOf(each) == leader));
-            _cluster.Network.Cut(leader.Index, _standby.Index, isCut: true);
+            _cluster.Network.Cut(leader.Index, HolderOf(shard).Index, isCut: true);
         }
 
         // Returns what consumers of committed records find afterward. The offset is -1 if there is none.
         public (int Records0, int Records1, long GroupOffset) TakeOver()
         {
             Pass(seconds: 1);
-            foreach (SimNode node in _cluster.Nodes.Remove(_standby)) { node.GiveUp(isSilent: false); }
+            foreach (SimNode node in _cluster.Nodes[..3]) { node.GiveUp(isSilent: false); }
             _cluster.Recovery!.QuorumLost();
             Pass(seconds: 5);
-            var shown = RecoveryPlan.Make([_standby.Core!.Survey()]);
+            var shown = RecoveryPlan.Make(Surveys());
             Assert.True(shown.KeepsTransactions);
             var request = new RecoveryRequest(shown.GivenUp);
             _cluster.RunUntil(_ => Recover(request), Within);
@@ -214,11 +220,19 @@ public sealed class KafkaTakeoverTests
 
         private static long OffsetIn(IReadView first) => GroupQueries.FindOffset(first, 1, Topic, 0)?.Offset ?? -1;
 
+        private SimNode HolderOf(ShardId shard) => _standbys.First(node => node.Core!.Shows(shard));
+
+        private RecoverySurvey[] Surveys() => [.. _standbys.Select(static node => node.Core!.Survey())];
+
         private bool Recover(RecoveryRequest request)
         {
-            var plan = RecoveryPlan.Make([_standby.Core!.Survey()], request);
+            var plan = RecoveryPlan.Make(Surveys(), request);
             Assert.Null(plan.Objection);
-            foreach (RecoveryOrder order in plan.Orders) { _standby.Do(core => Assert.Null(core.Recover(order))); }
+            foreach (RecoveryOrder order in plan.Orders)
+            {
+                _standbys.Single(node => node.Id == order.Member).Do(core => Assert.Null(core.Recover(order)));
+            }
+
             return plan.IsDone;
         }
 
@@ -235,7 +249,7 @@ public sealed class KafkaTakeoverTests
 
         private T Read<T>(ShardId shard, Func<IReadView, T> read)
         {
-            using IReadView view = _standby.Core!.OpenLocalView(shard)!;
+            using IReadView view = HolderOf(shard).Core!.OpenLocalView(shard)!;
             return read(view);
         }
 
@@ -254,7 +268,7 @@ public sealed class KafkaTakeoverTests
 
         private void CatchUp() => _cluster.RunUntil(
             c => _keyspace.Shards.All(shard => c.LeaderOf(shard)?.Core?.StatusOf(shard) is { } leader
-                && _standby.Core!.StatusOf(shard)?.Applied == leader.LastIndex),
+                && HolderOf(shard).Core!.StatusOf(shard)?.Applied == leader.LastIndex),
             Within);
 
         private void Pass(int seconds)
