@@ -11,7 +11,7 @@ using Xunit;
 namespace Quorate.Simulation.Tests;
 
 /// <summary>A group of a Redis keyspace becomes two, whatever happens to nodes and disks meanwhile.</summary>
-public sealed class SplitTests
+public sealed partial class SplitTests
 {
     private const int Keys = 40;
 
@@ -249,13 +249,16 @@ public sealed class SplitTests
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    public void A_takeover_keeps_all_keys_at_every_step_of_missed_splits(bool parentSnapshot, bool mapSnapshot)
+    [InlineData(false, false, 1)]
+    [InlineData(true, true, 1)]
+    public void A_takeover_keeps_all_keys_at_every_step_of_missed_splits(
+        bool parentSnapshot, bool mapSnapshot, int shards = 2)
     {
         TimeSpan within = TimeSpan.FromSeconds(60);
         (bool hasCaughtUp, bool hasRebuilt) = (false, false);
         for (int steps = 0; !hasCaughtUp; steps++)
         {
-            using SimCluster cluster = MissTwoSplits(parentSnapshot, mapSnapshot, within);
+            using SimCluster cluster = MissTwoSplits(parentSnapshot, mapSnapshot, shards, within);
             SimNode standby = cluster.Nodes[1];
             var installed = new HashSet<ShardId>();
             cluster.Changed += (_, change) =>
@@ -276,7 +279,7 @@ public sealed class SplitTests
 
             hasRebuilt |= TakeOver(cluster, within);
             cluster.RunUntil(
-                c => KeyspaceOf(c) is { Splitting: null } now
+                c => KeyspaceOf(c) is { Splitting: null, WantedShards: 0 } now
                     && now.Groups.All(group => c.LeaderOf(group.Shard) == standby)
                     && now.Splits.All(split => !standby.Core!.Peek(split.Parent)!.Splits.HasRowsOf(split.Child.Shard)),
                 within);
@@ -293,7 +296,7 @@ public sealed class SplitTests
     }
 
     // The standby member, which is the second node, has all keys and is down.
-    private static SimCluster MissTwoSplits(bool parentSnapshot, bool mapSnapshot, TimeSpan within)
+    private static SimCluster MissTwoSplits(bool parentSnapshot, bool mapSnapshot, int shards, TimeSpan within)
     {
         var cluster = SimCluster.Start(seed: 1, new SimOptions
         {
@@ -304,7 +307,7 @@ public sealed class SplitTests
             PlacesCopies = true,
             Keyspaces = 1,
             KeyspaceKind = RedisKind.Machine,
-            KeyspaceGroups = 2,
+            KeyspaceGroups = shards,
             FlushEntries = 20,
             LogRetainBytes = mapSnapshot ? 2_000 : parentSnapshot ? 20_000 : 1_000_000,
         });
@@ -317,13 +320,14 @@ public sealed class SplitTests
         cluster.RunUntil(c => c.ReplicasAgree() && c.Nodes[1].Core!.StandbyLag < within, within);
         cluster.Nodes[1].Kill();
 
-        Split(cluster);
-        cluster.RunUntil(static c => KeyspaceOf(c) is { Groups.Length: 3, Splitting: null }, within);
+        if (shards == 1) { Grow(cluster, shards: 2); }
+        else { Split(cluster); }
+        cluster.RunUntil(static c => KeyspaceOf(c) is { Splits.Length: 1, Splitting: null }, within);
         var again = new KvCommand.ShardSplit(KeyspaceOf(cluster)!.Splits[0].Child.Shard.Value, 0);
         cluster.AskUntil(
             static map => map.Keyspaces.Find(Parent)!.Splits.Length == 2, within,
             core => SimCluster.Propose(core, again, static _ => { }));
-        cluster.RunUntil(static c => KeyspaceOf(c) is { Groups.Length: 4, Splitting: null }, within);
+        cluster.RunUntil(static c => KeyspaceOf(c) is { Splits.Length: 2, Splitting: null }, within);
 
         int kept = Enumerable.Range(0, Keys).First(key => KeyspaceOf(cluster)!.ShardOf(SlotOf(key)) == Parent);
         for (int i = 0; i < (parentSnapshot ? 200 : 0); i++)

@@ -1,10 +1,14 @@
 using Quorate.Core;
+using Quorate.Doors;
 using Quorate.Fixtures;
+using Quorate.Rpc;
+using Quorate.Rpc.Transactions;
+using Quorate.StateMachines;
 using Xunit;
 
 namespace Quorate.Cli.Tests.Kinds;
 
-/// <summary>Every kind that can be sharded splits its shards by itself.</summary>
+/// <summary>Every kind that can be sharded splits its shards, by itself and on request.</summary>
 [Trait("Category", "Long")]
 public sealed class KindSplitTests
 {
@@ -42,6 +46,76 @@ public sealed class KindSplitTests
         }));
         Assert.Contains(cluster.Log, static line => line.Contains("automatic-split", StringComparison.Ordinal));
         Assert.Matches("\nquorate_automatic_splits_total{reason=\"size\"} [1-9]", await cluster.MetricsAsync("a"));
+    }
+
+    [Fact]
+    public async Task An_unsharded_keyspace_grows_while_its_connections_write()
+    {
+        string[] members = ["a", "b", "c"];
+        await using var cluster = new KindCluster(Kinds, members);
+        await cluster.CreateAsync(replicas: 1);
+        await Task.WhenAll(Kinds.Select(async kind =>
+        {
+            string holder = await cluster.OnlyHolderAsync(kind);
+            var ledger = new Ledger(kind);
+            using KindConnection direct = cluster.Connect(kind, holder);
+            using KindConnection forwarded = cluster.Connect(kind, members.First(member => member != holder));
+            await ledger.BeginAsync(direct);
+            await GrowAsync("--shards 2", 2);
+            await GrowAsync("--shards 4 --replicas 3", 4);
+            await ledger.CheckAsync(direct);
+
+            // A backup that has listed one shard would lack the others.
+            var first = new ShardId(await cluster.ShardOfAsync(kind));
+            using IReadView view = (await cluster.AskAsync(holder, core => core.OpenLocalView(first)))!;
+            MachineKind machine = DoorTable.Kinds.Catalog.Find(kind.Name)!;
+            Assert.Equal(
+                RpcErrors.KeyspaceGroupsChange,
+                GroupDump.Describe(cluster.NodeOf(holder), view, first, machine, group: default, since: 0).Error);
+
+            async Task GrowAsync(string options, int shards)
+            {
+                Task growth = cluster.RunAsync($"keyspace update {kind.Name} {options}");
+                while (!growth.IsCompleted)
+                {
+                    await ledger.WriteAsync(direct);
+
+                    // This client follows no redirection, and a sharded Kafka keyspace forwards no records.
+                    if (kind.Name != "kafka") { await ledger.WriteAsync(forwarded); }
+                    await RealTime.PassAsync(TimeSpan.FromMilliseconds(50));
+                }
+
+                await growth;
+                Assert.Equal(shards, cluster.NodeOf(holder).Keyspaces.Find(kind.Name)!.Groups.Length);
+            }
+        }));
+    }
+
+    [Fact]
+    public async Task A_keyspace_that_cannot_grow_is_refused_with_the_reason()
+    {
+        await using var cluster = new KindCluster([], "a");
+        await cluster.CreateAsync();
+        const string Create = "keyspace create --kind redis";
+        await cluster.RunAsync(
+            $"{Create} three --shards 3", $"{Create} cache --maxmemory 9mb", $"{Create} one",
+            "keyspace update one --changes on");
+        await IsRefusedAsync("default --shards 2", "etcd keyspaces cannot be sharded");
+        await IsRefusedAsync("none --shards 2", "not found");
+        await IsRefusedAsync("three --shards 2", "cannot be merged");
+        await IsRefusedAsync("three --shards 1025", "from 1 to 1024");
+        await IsRefusedAsync("cache --shards 2", "a cache cannot be split");
+        await IsRefusedAsync("one --shards 2", "--changes off");
+        await cluster.RunAsync("keyspace update one --shards 2 --changes off --auto-split off");
+        Assert.True(cluster.NodeOf("a").Keyspaces.Find("one") is { Groups.Length: 2, AutoSplit.IsOn: false });
+        await cluster.NodeOf("a").CallAsync(static core => core.Level = FeatureLevel.FifthRelease - 1);
+        await IsRefusedAsync("three --shards 4", "not all members");
+
+        async Task IsRefusedAsync(string options, string reason)
+        {
+            (int code, string output) = await cluster.TryRunAsync($"keyspace update {options}");
+            Assert.True(code != 0 && output.Contains(reason, StringComparison.Ordinal), $"{options}: {code} {output}");
+        }
     }
 
     [Fact]

@@ -63,7 +63,7 @@ public sealed class MemberRoutines : Routine
 
     [Fact]
     [Follows("scaling.md", "Set the replication factor", "Split shards automatically", "Scale in", "Move a replica")]
-    [Follows("scaling.md", "Tie a keyspace to a label")]
+    [Follows("scaling.md", "Tie a keyspace to a label", "Add shards to a keyspace")]
     public async Task The_cluster_scales_out_and_in()
     {
         foreach (string member in Founders.Append("d")) { Machines.SettingsOf(member)["labels"] = "fast,large"; }
@@ -72,6 +72,7 @@ public sealed class MemberRoutines : Routine
         {
             Follow("Set the replication factor");
             Type("quorate keyspace delete big --yes");
+            Follow("Add shards to a keyspace");
             Follow("Split shards automatically");
             string shards = Type("quorate shard list");
             foreach (string name in Data.Shapes.Where(static one => one.Shape == "sharded").Select(static s => s.Name))

@@ -66,6 +66,27 @@ public sealed class TransactionIdTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task An_id_commits_once_although_its_keyspace_is_converted()
+    {
+        await using var cluster = new KindCluster([Kind("redis")], "a");
+        await cluster.CreateAsync();
+        const string Tip = "{'keyspace':'other','then':[['INCRBY','tips',1]]}";
+        Assert.Null((await PostAsync(Pay, cluster))["error"]);
+
+        // The refused request leaves a claim without an outcome.
+        await cluster.RunAsync("keyspace create other --kind redis", "keyspace update other --quota-bytes 1");
+        Assert.NotNull((await PostAsync(Tip, cluster))["error"]);
+        await cluster.RunAsync("keyspace update redis --shards 2", "keyspace update other --shards 2 --quota-bytes 0");
+
+        Assert.True((bool?)(await PostAsync(Pay, cluster))["repeated"]);
+        foreach (bool? isRepeated in new bool?[] { null, true })
+        {
+            JsonNode answer = await PostAsync(Tip, cluster);
+            Assert.Equal((null, isRepeated), (answer["error"]?.ToJsonString(), (bool?)answer["repeated"]));
+        }
+    }
+
+    [Fact]
     public async Task A_request_appends_to_every_shard_once_with_an_offset_and_a_deep_item()
     {
         await _cluster.CreateAsync();

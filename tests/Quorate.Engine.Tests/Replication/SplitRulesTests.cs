@@ -148,6 +148,26 @@ public sealed class SplitRulesTests
         Assert.Null(NodeLoad.Read([.. bytes.Written, 0]));
     }
 
+    [Fact]
+    public void A_growth_needs_room_and_reachable_members()
+    {
+        Keyspace whole = Sharded() with { Groups = [], WantedShards = 2, ConvertedPercent = 100 };
+        PlacementReport report = Report(whole, []);
+        PlacementReport tight = With(static one => one with { Load = new(4000, 2000, 0, one.Load!.Shards) });
+        Assert.Null(GrowthRules.Objection(tight, whole, rewritesRows: false));
+        Assert.Matches("disk space", GrowthRules.Objection(tight, whole, rewritesRows: true));
+        Assert.Null(GrowthRules.Objection(report, whole with { QuotaBytes = 2200 }, rewritesRows: true));
+        Assert.Matches("--quota-bytes", GrowthRules.Objection(report, whole with { QuotaBytes = 2000 }, true));
+
+        PlacementReport silent = With(static one => one with { Silence = 5000 });
+        Assert.Null(GrowthRules.Obstacle(report, whole));
+        Assert.Null(GrowthRules.Obstacle(silent, whole with { ConvertedPercent = 50 }));
+        Assert.Matches("member 2 is unreachable", GrowthRules.Obstacle(silent, whole));
+
+        PlacementReport With(Func<NodeFacts, NodeFacts> change) =>
+            report with { Nodes = report.Nodes.SetItem(1, change(report.Nodes[1])) };
+    }
+
     private static Keyspace Sharded(int shards = 2) => new("a", new(2), Machine: 3, [], QuotaBytes: 0)
     {
         Groups =

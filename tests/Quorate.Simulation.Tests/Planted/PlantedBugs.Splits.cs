@@ -38,5 +38,25 @@ internal static partial class PlantedBugs
             if (Batch.LastSlot is { } last && _keyspace.Node.Keyspaces.Find(shard)?.SlotsOf(shard).Last < last) { break; }
             if (!TakeReply(result.Reply.Span, out int part)) { return false; }
             """) { Scenario = "splits" },
+        new("growth-gives-all-data-to-all-members", 0, "PlacementBook.Follow",
+            "bool isPlaced = Table.Find(shard) is not null;",
+            """
+            if (after.Find(shard) is { WantedShards: > 0 } growing) { PlaceEverywhere(growing.Shard, store); }
+            bool isPlaced = Table.Find(shard) is not null;
+            """) { Test = Growth("No_member_receives_all_data_of_a_converted_keyspace") },
+        new("growth-leaves-the-first-shard-on-few-members", 0, "GrowthReconciler.LacksMembers",
+            "{ Copies: > 0 }", "{ Copies: > 7 }")
+        { Test = Growth("No_member_receives_all_data_of_a_converted_keyspace") },
+        new("growth-ignores-the-quota", 0, "GrowthRules.IsNearQuota",
+            "keyspace.QuotaBytes > 0", "keyspace.QuotaBytes < 0")
+        { Test = Growth("A_conversion_waits_below_the_quota_and_can_be_stopped") },
+        new("growth-of-a-cache-never-ends", 0, "GrowthReconciler.NextStep",
+            "return GrowthStep.Abandon;", "return null;") { Test = Growth("The_growth_of_a_cache_is_abandoned") },
+        new("growth-is-not-repeated-after-a-takeover", 0, "ReplicaSplits.Advance", "ConvertRows();", "")
+        { Test = Growth("A_takeover_keeps_all_keys_at_every_step_of_missed_splits") },
     ];
+
+    private static OtherTest Growth(string method) => new(
+        "Quorate.Simulation.Tests", $"Quorate.Simulation.Tests.SplitTests.{method}",
+        "it needs a simulated cluster in a state that few random runs reach");
 }
