@@ -48,7 +48,8 @@ internal sealed class GrowthLimits(SafetyFacts facts, VerdictDraft draft)
         Keyspace[] everywhere =
         [
             .. _map.Keyspaces.All.Prepend(Catalog.DefaultKeyspace)
-                .Where(one => !one.HasSites && _map.Table.Find(one.PlacedShards.FirstOrDefault()) is { Copies: 0 })
+                .Where(one => !one.DataRole.IsRedundant)
+                .Where(one => _map.Table.Find(one.PlacedShards.FirstOrDefault()) is { Copies: 0 })
                 .OrderByDescending(one => one.Shards.Sum(BytesOf)),
         ];
         if (_members.Length > Replicas && everywhere.Length > 0)
@@ -145,9 +146,10 @@ internal sealed class GrowthLimits(SafetyFacts facts, VerdictDraft draft)
         if (facts.Kinds.Find(keyspace.Machine) is not { } kind) { return ("put new data into another keyspace", ""); }
         bool isCache = _members.Any(one => facts.ReplicaOn(one.Node, shard) is { RefusesSplit: true });
         string? obstacle = kind.Slots is null ? $"{kind.Name} keyspaces stay on one shard"
-            : keyspace.HasSites ? "an available keyspace cannot be sharded"
+            : keyspace.DataRole.IsRedundant ? "an available keyspace cannot be sharded"
             : isCache ? "a cache cannot be split"
-            : !keyspace.IsSpread && _map.Keyspaces.Told.Contains(keyspace.Name) ? "its change topic needs one shard"
+            : keyspace.DataRole.IsWhole && _map.Keyspaces.Told.Contains(keyspace.Name)
+                ? "its change topic needs one shard"
             : null;
         if (obstacle is not null)
         {
@@ -159,7 +161,7 @@ internal sealed class GrowthLimits(SafetyFacts facts, VerdictDraft draft)
                 $"quorate keyspace create {name} --kind {kind.Name}{factor}");
         }
 
-        if (keyspace.IsSpread)
+        if (keyspace.DataRole.HasSlots)
         {
             return keyspace.SlotsOf(shard) is var slots && slots.Last - slots.First < 2
                 ? ("it has too few hash slots to split, so use more keys or partitions", "")

@@ -108,7 +108,7 @@ internal sealed class LeaderSpread
     private int Leads(NodeId member, ShardId keyspace = default) => _counts.GetValueOrDefault((member, keyspace));
 
     private ShardId ShardedKeyspaceOf(ShardId shard) =>
-        _report.Keyspaces.Find(shard) is { IsSpread: true } keyspace ? keyspace.Shard : default;
+        _report.Keyspaces.Find(shard) is { DataRole.HasSlots: true } keyspace ? keyspace.Shard : default;
 
     private void Count(NodeId member, ShardId shard, int change)
     {
