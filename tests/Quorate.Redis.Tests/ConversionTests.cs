@@ -1,6 +1,7 @@
 using System.Text;
 using Quorate.Core;
 using Quorate.Redis.Machine;
+using Quorate.StateMachines.Transactions;
 using Xunit;
 
 namespace Quorate.Redis.Tests;
@@ -80,6 +81,31 @@ public sealed class ConversionTests
     }
 
     [Theory]
+    [InlineData("XDEL a 1-1")]
+    [InlineData("XTRIM a MAXLEN 40")]
+    [InlineData("XACK a g 1-1")]
+    [InlineData("XCLAIM a g other 0 1-1")]
+    [InlineData("XGROUP DESTROY a g")]
+    [InlineData("RENAME a d")]
+    [InlineData("DEL a")]
+    public void A_half_copied_stream_takes_a_change(string change)
+    {
+        var plain = new StructuresHarness();
+        foreach (StructuresHarness redis in new[] { plain, _redis })
+        {
+            for (int i = 1; i <= 100; i++) { redis.Do($"XADD a {i}-1 f {Long}"); }
+            redis.Transaction("XGROUP CREATE a g 0", "XREADGROUP GROUP g c COUNT 2 STREAMS a >");
+        }
+
+        for (int i = 0; i < 5; i++) { Step(); }
+        Assert.True(DataRows(_redis) > DataRows(plain) + 10);
+        Assert.Equal(plain.Do(change), _redis.Do(change));
+        StructuresHarness upper = Split();
+        Assert.Equal(DataRows(plain), DataRows(upper));
+        Assert.Equal((plain.Do("DUMP a"), plain.Do("DUMP d")), (upper.Do("DUMP a"), upper.Do("DUMP d")));
+    }
+
+    [Theory]
     [InlineData(5, true)]
     [InlineData(100, false)]
     public void The_split_waits_only_for_a_large_collection_that_was_renamed(int count, bool canSplit)
@@ -111,6 +137,19 @@ public sealed class ConversionTests
         while (cursor != "0");
 
         Assert.Empty(missing);
+    }
+
+    [Fact]
+    public void A_locked_collection_moves_after_its_transaction()
+    {
+        Push("a", 5);
+        var driver = new PartDriver(_redis);
+        TransactionReply vote = driver.Prepare("RPUSH a last", "SET d 1");
+        for (int i = 0; i < 10; i++) { Step(); }
+        Assert.InRange(_redis.Machine.ConvertedPercent, 50, 99);
+        driver.Commit(vote);
+        Steps.Run(Split(), "LINDEX a 5 => $4 last", "GET d => $1 1");
+        Assert.Equal(TransactionStatus.Moved, driver.Prepare("SET b 1").Status);
     }
 
     [Fact]

@@ -168,8 +168,8 @@ public sealed class ConvertedSessionTests
         action();
     };
 
-    private CommittedCommand HostCommand() =>
-        new(new(1), HybridTime.FromUnixMilliseconds(_node.AgreedTime.ToUnixTimeMilliseconds()), default, _node[0].Clock);
+    private CommittedCommand HostCommand() => new(
+        new(1), HybridTime.FromUnixMilliseconds(_node.AgreedTime.ToUnixTimeMilliseconds()), default, _node[0].Clock);
 
     private void MoveRows() =>
         _node[0].ApplyAsHost((machine, store) => ((ISplitMachine)machine).ConvertRows(HostCommand(), store));

@@ -12,4 +12,8 @@ public sealed class RedisSeedTests
     [InlineData("splits", 6)]
     [Trait("Category", "Long")]
     public void The_first_seeds_hold(string scenario, int seeds) => Sweep.First(scenario, seeds);
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public void A_keyspace_with_one_shard_grows_under_faults() => Sweep.Run("splits", [100_000_013, 100_000_023]);
 }

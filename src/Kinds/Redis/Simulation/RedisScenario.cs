@@ -210,7 +210,7 @@ internal static class RedisScenario
     public static SimPlan SplitsOrConversion(ulong seed)
     {
         (SimPlan plan, var random) = (Splits(seed), new Prng(seed ^ 0xC0417));
-        if (seed < 100_000_000 || random.Chance(1, 2)) { return plan; }
+        if (seed < ConversionPlans.FirstSeed || random.Chance(1, 2)) { return plan; }
         return plan with
         {
             Options = plan.Options with { KeyspaceGroups = 1 },

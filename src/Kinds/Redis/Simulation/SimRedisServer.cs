@@ -26,6 +26,9 @@ internal sealed class SimRedisDoor
 
     /// <summary>True if reads may be late until the cluster heals, so that views lie far apart.</summary>
     public bool HasLateReads { get; set; }
+
+    /// <summary>True if a door sees the first split in its map up to a second late.</summary>
+    public bool HasLateMaps { get; set; }
 }
 
 /// <summary>The product's Redis door on a simulated node, from the bytes of a connection to those of its replies.</summary>
@@ -82,9 +85,11 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
         _ => 0,
     };
 
-    private static void KeepLooking(SimDoorNode door, RedisKeyspace keyspace) => door.CreateTimer(
+    private void KeepLooking(SimDoorNode door, RedisKeyspace keyspace) => door.CreateTimer(
         _ =>
         {
+            KeyspaceList? map = doors.HasLateMaps && !doors.Cluster.IsHealed ? Node.Core?.Keyspaces : null;
+            door.HeldMap = map?.Find(keyspace.Name) is { IsSpread: false } ? map : null;
             keyspace.LookForLeft();
             keyspace.RenewLeases();
             KeepLooking(door, keyspace);

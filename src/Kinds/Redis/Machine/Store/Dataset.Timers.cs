@@ -60,7 +60,11 @@ internal sealed partial class Dataset
             for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Seek(_row.Written))
             {
                 int slot = StoreRows.SlotIn(cursor.Key);
-                if (StoreRows.IsAgenda(cursor.Key)) { _ends[slot - Slots.First] = StoreRows.ReadAgenda(cursor.Key, out _, out _); }
+                if (StoreRows.IsAgenda(cursor.Key))
+                {
+                    _ends[slot - Slots.First] = StoreRows.ReadAgenda(cursor.Key, out _, out _);
+                }
+
                 if (slot == Slots.Last) { break; }
                 StoreRows.Slot(_row, slot + 1);
             }

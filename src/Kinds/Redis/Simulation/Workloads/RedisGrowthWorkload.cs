@@ -11,15 +11,24 @@ namespace Quorate.Redis.Simulation;
 public sealed record RedisGrowthWorkload() : RedisWorkload("set")
 {
     private const int Database = 9;
-    private const int Fields = 16;
-    private const int ValueBytes = 100;
+    private const int FewFields = 12;
+    private const int ManyFields = 120; // Such a hash moves so slowly that writes meet its copy. It is never renamed.
+    private const int ValueBytes = 70;
     private const int MaxKeys = 30;
 
     private readonly List<string> _keys = []; // Their creation was acknowledged.
+    private int _hashes;
     private int _numbers;
 
     /// <inheritdoc/>
     public override string Name => "redis-growth";
+
+    /// <inheritdoc/>
+    public override void Start(SimCluster cluster, long end)
+    {
+        cluster.RedisOf(Shard).HasLateMaps = true;
+        base.Start(cluster, end);
+    }
 
     /// <inheritdoc/>
     public override void Finish(SimCluster cluster)
@@ -36,19 +45,26 @@ public sealed record RedisGrowthWorkload() : RedisWorkload("set")
     private protected override void Ask(Session session)
     {
         int choice = session.Random.Below(20);
-        if (session.State is not Hash hash) { Write(session, new(NewName()), Fields); }
+        if (session.State is not Hash hash)
+        {
+            hash = new(NewName(), ++_hashes < 8 && _hashes % 2 == 1 ? ManyFields : FewFields);
+            Write(session, hash, hash.Fields);
+        }
         else if (choice < 2 && _keys.Count < MaxKeys) { CreateKey(session); }
         else if (choice < 3) { Scan(session, "0", [.. _keys]); }
         else if (choice < 4) { session.Send(_ => session.Idle(), ["SET", NewName(), "1", "PX", "2500"]); }
-        else if (choice < 5) { Change(session, hash, ["RENAME", hash.Name, hash.Name = NewName()]); }
-        else if (choice < 9) { Read(session, hash); }
-        else if (choice < 11 && hash.Values.Count > 1)
+        else if (choice < 9 && hash.Fields == FewFields)
         {
-            string field = Text(session.Random.Below(Fields));
+            Change(session, hash, ["RENAME", hash.Name, hash.Name = NewName()]);
+        }
+        else if (choice is >= 9 and < 12) { Read(session, hash); }
+        else if (choice is 12 or 13 && hash.Values.Count > 1)
+        {
+            string field = Text(session.Random.Below(hash.Fields));
             hash.Values.Remove(field);
             Change(session, hash, ["HDEL", hash.Name, field]);
         }
-        else { Write(session, hash, fields: 2); }
+        else { Write(session, hash, fields: 4); }
     }
 
     // The session's other keys lie in database 0, where the end of the run waits for all TTLs.
@@ -95,7 +111,7 @@ public sealed record RedisGrowthWorkload() : RedisWorkload("set")
         (Prng random, List<string> command) = (session.Random, ["HSET", hash.Name]);
         for (int i = 0; i < fields; i++)
         {
-            string field = Text(random.Below(Fields));
+            string field = Text(random.Below(hash.Fields));
             command.AddRange(field, hash.Values[field] = Text(_numbers++).PadLeft(ValueBytes, '0'));
         }
 
@@ -119,8 +135,10 @@ public sealed record RedisGrowthWorkload() : RedisWorkload("set")
         });
     }
 
-    private sealed class Hash(string name)
+    private sealed class Hash(string name, int fields)
     {
+        public int Fields => fields;
+
         public string Name { get; set; } = name;
 
         public Dictionary<string, string> Values { get; } = new(StringComparer.Ordinal);
