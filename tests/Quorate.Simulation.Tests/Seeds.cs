@@ -59,6 +59,7 @@ internal static class Seeds
         ("quorum-loss", 99301134), // The planner counted a learner, and kept trying to drain a shard's only voter.
         ("tables", 5134), // The scenario let one read wait, and one background job always took that place.
         ("tables", 3100140), // A replica of a new shard was made after a recovery, and got a later epoch.
+        ("tables", 100000113), // A compaction dropped rows from which a late replica of a new shard had to start.
         ("silent", 3100005), // A snapshot carried a silent change to a quorum, which the guarantee excludes.
         ("operators", 3100031), // A removed member answered MemberAdd with a list that lacked the new member.
         ("slots", 43), // During an upgrade, a transaction that met a busy replica got an empty error.

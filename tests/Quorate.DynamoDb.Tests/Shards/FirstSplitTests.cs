@@ -78,6 +78,20 @@ public sealed class FirstSplitTests
         Assert.Equal(TableStatus.Updating, First.Ok(new UpdateTable(table with { Indexes = [Global] })).Table!.Status);
     }
 
+    [Fact]
+    public void A_compaction_keeps_the_rows_from_which_a_late_replica_of_the_new_shard_starts()
+    {
+        TableDefinition table = First.Create(Plain);
+        for (int i = 0; i < 20; i++) { First.Put(table, ItemOf($"p{i}", 1)); }
+        int givenAway = _shards.Split(First).Count(RowKind.Item);
+
+        First.Ok(new DeleteTable(table.Id));
+        First.Store.CompactAll();
+
+        Assert.InRange(givenAway, 1, 19);
+        Assert.Equal(givenAway, First.Count(RowKind.Item));
+    }
+
     [Theory]
     [InlineData(2, 0)]
     [InlineData(3, 1)]

@@ -75,6 +75,14 @@ internal static partial class PlantedBugs
                 DynamoDbTests, FirstSplitTests + "Only_a_restore_after_the_first_split_rebuilds_the_indexes",
                 "no run restores a backup"),
         },
+        new("tables-a-compaction-changes-the-slots-of-a-new-shard", 0, "LiveRows.Keep",
+            "if (IsCompaction && IsGivenAway(key)) { return true; }", "")
+        {
+            Test = new(
+                DynamoDbTests,
+                FirstSplitTests + "A_compaction_keeps_the_rows_from_which_a_late_replica_of_the_new_shard_starts",
+                "few runs delete a table and compact between a split and its last new replica"),
+        },
         new("tables-an-old-map-deletes-a-table-in-one-shard", 0, "TableCatalogue.ChangeTableAsync",
             " && !HasSplit(map.Shard)", "")
         {

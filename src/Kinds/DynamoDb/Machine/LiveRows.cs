@@ -13,9 +13,13 @@ internal sealed class LiveRows(IStoreReader store, TableHead? head = null) : ICo
     private readonly TableHead _head = head ?? TableHead.Read(store);
     private readonly HashSet<long> _owners = [.. TableQueries.All(store).SelectMany(static table => table.Owners)];
 
+    /// <summary>True to keep the slots that a split has given away, from which new replicas are still made.</summary>
+    public bool IsCompaction { get; init; }
+
     /// <inheritdoc/>
     public bool Keep(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isBottommost)
     {
+        if (IsCompaction && IsGivenAway(key)) { return true; }
         if (TableRows.KindOf(key) == RowKind.Invocation) { return !InvocationBook.HasExpired(value, _head); }
         if (ExpiryIndex.HasMoved(key, _head)) { return false; }
 
@@ -32,4 +36,7 @@ internal sealed class LiveRows(IStoreReader store, TableHead? head = null) : ICo
         state.VarInt(_head.Revision);
         foreach (long owner in _owners.Order()) { state.VarInt(owner); }
     }
+
+    private bool IsGivenAway(ReadOnlySpan<byte> row) =>
+        row is [TableRows.OfSlot, _, _, ..] && TableRows.SlotIn(row) > _head.LastSlot;
 }

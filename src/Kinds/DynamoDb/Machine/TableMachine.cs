@@ -55,7 +55,10 @@ public sealed partial class TableMachine : KindMachine, ISiteMachine
         TableRows.KindOf(key) is RowKind.Item or RowKind.Index or RowKind.StreamRecord ? 0 : null;
 
     /// <inheritdoc/>
-    public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => new LiveRows(store);
+    public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => new LiveRows(store) { IsCompaction = true };
+
+    /// <inheritdoc/>
+    public IStateHasher NewHasher() => new RecordHasher(static store => new LiveRows(store));
 
     /// <inheritdoc/>
     protected override void OpenOwn(IStoreReader store) => _state.Open(store, _slots);
