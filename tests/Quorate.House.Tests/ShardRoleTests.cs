@@ -34,6 +34,9 @@ public sealed partial class ShardRoleTests
 
         // A standby member delays a snapshot that may lack the slots of a split.
         "StandbyGate.cs",
+
+        // The standby region keeps further replicas of sites, and of the index of volumes.
+        "StandbyLayout.cs",
     ];
 
     [Fact]

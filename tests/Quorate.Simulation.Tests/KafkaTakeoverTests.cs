@@ -194,7 +194,8 @@ public sealed class KafkaTakeoverTests
         {
             CatchUp();
             SimNode leader = _cluster.LeaderOf(shard)!;
-            Assert.Equal(shard, Assert.Single(_keyspace.Shards, each => _cluster.LeaderOf(each) == leader));
+            IEnumerable<ShardId> held = _keyspace.Shards.Where(HolderOf(shard).Core!.Shows);
+            Assert.Equal(shard, Assert.Single(held, each => _cluster.LeaderOf(each) == leader));
             _cluster.Network.Cut(leader.Index, HolderOf(shard).Index, isCut: true);
         }
 

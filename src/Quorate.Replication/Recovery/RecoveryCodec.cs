@@ -39,7 +39,7 @@ internal static class RecoveryCodec
         {
             WriteList(writer, region.Shards, Write);
             Write(writer, region.FullMembers);
-            writer.Bool(region.IsSpread);
+            writer.Bool(region.IsDivided);
             writer.U64(region.RestsAt);
         }
 

@@ -116,14 +116,14 @@ internal sealed class RecoveryPlanner
         NodeId[] added = [.. plan.GivenUp.Intersect(_members).Except(recorded)];
         bool isSealed = _surveys.Any(static survey => survey is { Standby: StandbyState.Sealed, Region: not null });
         if (added.Length == 0 && (isSealed || !region.IsAtRest)) { return plan with { KeepsTransactions = false }; }
-        string? doubt = added.Length > 0 && recorded.Overlaps(_members) && region.IsSpread
+        string? doubt = added.Length > 0 && recorded.Overlaps(_members) && region.IsDivided
             ? $"{NamesOf(added)} was lost during the takeover"
             : _shards.Values.Select(shard => region.DoubtAbout(shard) is { } why ? $"{NameOf(shard)} {why}" : null)
                 .FirstOrDefault(static why => why is not null);
         string? gap = plan.Shards.FirstOrDefault(static shard => shard.IsLost) is { } lost
             ? $"no surviving standby member holds {NameOf(_shards[lost.Shard])}"
             : doubt is null ? null : $"transactions could be half applied, because {doubt}";
-        return region.IsSpread
+        return region.IsDivided
             ? plan with { KeepsTransactions = gap is null, Gap = gap }
             : plan with { KeepsTransactions = doubt is null };
     }

@@ -70,8 +70,23 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
             }
         }
 
+        if (steps.Count == 0 && !shards.Any(HasSurplus)) { steps.AddRange(Unburden(draft).Take(1)); }
         return [.. steps.DistinctBy(static step => step.Shard).Take(limits.MostSteps)];
     }
+
+    // The planner tolerates a gap of two replicas, which would leave all of a few shards on the first members. The
+    // receiver stays below the giver, so the drop of the surplus does not undo the step.
+    private static IEnumerable<PlacementStep> Unburden(PlanDraft draft) =>
+        from giver in draft.Nodes.Select(static member => member.Node)
+        where draft.Shards.All(shard => shard.On(giver) is not null)
+        from label in draft.Labels
+        let shares = draft.Shares(label)
+        from shard in draft.Shards.Where(shard => shard.Label == label && draft.IsSettled(shard))
+        let to = draft.Receiver(shard, giver)
+        where shares.ContainsKey(giver) && shares.ContainsKey(to) && PlacementPlan.IsAsSpread(draft, shard, giver, to)
+            && 2 * (shares[giver].Above - shares[to].Above) > 3 * draft.UnitsOf(shard)
+        select new PlacementStep(
+            PlacementReason.Balance, shard.Shard, shard.WantedAt, to, NodeId.None, draft.SizeOf(shard));
 
     private static bool HasSurplus(ShardPlacements shard) => shard.Wanted.Length > shard.Copies;
 

@@ -27,10 +27,10 @@ internal sealed record RegionShard(ShardId Shard, int Replicas)
 /// <summary>The part of a survey that only a member of a region that spreads its shards has.</summary>
 /// <param name="Shards">All shards of its map.</param>
 /// <param name="FullMembers">The full members by its map.</param>
-/// <param name="IsSpread">True if some standby member is not to hold some shard.</param>
+/// <param name="IsDivided">True if some standby member is not to hold some shard.</param>
 /// <param name="RestsAt">Identifies what its replicas have applied; 0 while they can apply more by themselves.</param>
 internal sealed record RegionSurvey(
-    ImmutableArray<RegionShard> Shards, ImmutableArray<NodeId> FullMembers, bool IsSpread, ulong RestsAt);
+    ImmutableArray<RegionShard> Shards, ImmutableArray<NodeId> FullMembers, bool IsDivided, ulong RestsAt);
 
 /// <summary>Decides whether standby members that hold different shards can take over. See Standby.md.</summary>
 internal sealed class TakeoverRules(RecoverySurvey[] surveys, RegionSurvey newest)
@@ -39,8 +39,8 @@ internal sealed class TakeoverRules(RecoverySurvey[] surveys, RegionSurvey newes
         .SelectMany(static survey => (survey.Region?.Shards ?? []).Select(known => (survey.Member, Known: known)))
         .ToLookup(static one => one.Known.Shard);
 
-    /// <inheritdoc cref="RegionSurvey.IsSpread"/>
-    public bool IsSpread => surveys.Any(static survey => survey.Region is { IsSpread: true });
+    /// <inheritdoc cref="RegionSurvey.IsDivided"/>
+    public bool IsDivided => surveys.Any(static survey => survey.Region is { IsDivided: true });
 
     /// <summary>True if no replica on any survivor can apply another entry.</summary>
     public bool IsAtRest => surveys.All(survey => survey.Region is { } region

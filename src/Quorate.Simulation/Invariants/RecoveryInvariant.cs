@@ -27,7 +27,7 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
 
     /// <summary>The operator has surveyed the survivors.</summary>
     public void Surveyed(List<RecoverySurvey> surveys, RecoveryPlan plan) =>
-        MayTearTransactions |= surveys.Exists(static survey => survey.Region is { IsSpread: true })
+        MayTearTransactions |= surveys.Exists(static survey => survey.Region is { IsDivided: true })
             ? plan.Gap is not null
             : surveys.Exists(static survey => survey.Standby == StandbyState.CatchingUp);
 
