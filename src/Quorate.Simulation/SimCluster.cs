@@ -233,6 +233,7 @@ public sealed partial class SimCluster : IDisposable
     public void Heal(bool withDamage = false)
     {
         _isHealed = true;
+        ScannersEndAt = Now + 60_000_000;
         foreach (Buggify buggify in _buggified) { buggify.End(); }
         Network.Heal();
         ClientLinks.Reaches = null;
@@ -246,6 +247,9 @@ public sealed partial class SimCluster : IDisposable
             node.Start();
         }
     }
+
+    /// <summary>When scanners stop holding files. A snapshot of very many files may fail until then.</summary>
+    internal long ScannersEndAt { get; private set; } = long.MaxValue;
 
     /// <summary>True if a fault may set most wall clocks wrong, so that the agreed time can go back.</summary>
     internal bool MostClocksMayJump { get; set; }

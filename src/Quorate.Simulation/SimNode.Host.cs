@@ -189,7 +189,7 @@ public sealed partial class SimNode
         Exception? failure = null;
         try
         {
-            Disk.Scanner = _scanner;
+            Disk.Scanner = _cluster.Now < _cluster.ScannersEndAt ? _scanner : null;
             job.Run();
         }
         catch (Exception thrown) when (thrown is DiskException or CorruptFileException)
