@@ -54,12 +54,12 @@ public sealed class GrowthDrillTests(ITestOutputHelper output) : IDisposable
 
         Start(0);
         StartLoad(0);
-        long alone = DiskBytesOf(0);
         for (int member = 1; member < Largest; member++) { Start(member); }
         StartLoad(Remaining - 1);
+        long whole = (await MembersAsync()).Max(static member => Number(member["bytes"]));
         foreach (string keyspace in Sharded) { Run($"keyspace update {keyspace} --shards 12 --replicas 3"); }
         foreach (string keyspace in Unsharded) { Run($"keyspace update {keyspace} --replicas 3"); }
-        await AwaitBalanceAsync(alone);
+        await AwaitBalanceAsync(whole);
         for (int member = Largest - 1; member >= Remaining; member--)
         {
             Run($"member drain n{member}");
@@ -102,19 +102,19 @@ public sealed class GrowthDrillTests(ITestOutputHelper output) : IDisposable
 
     private static long Number(object? text) => long.Parse($"{text ?? 0}", CultureInfo.InvariantCulture);
 
-    // The measure is what the single member had on its disk, although the load has added to the data since.
-    private async Task AwaitBalanceAsync(long alone)
+    // The measure is what a member held while it had everything, although the load has added to the data since.
+    private async Task AwaitBalanceAsync(long whole)
     {
         string figures = "";
-        for (int look = 0; look < 80; look++)
+        for (int look = 0; look < 40; look++)
         {
             await RealTime.PassAsync(3000, TestContext.Current.CancellationToken);
             DemandNoClientError();
             JsonNode[] members = await MembersAsync();
             long[] leads = [.. members.Select(static member => Number(member["leads"]))];
-            long[] data = [.. members.Select(member => 100 * Number(member["bytes"]) / alone)];
-            long[] disks = [.. Enumerable.Range(0, Largest).Select(member => 100 * DiskBytesOf(member) / alone)];
-            figures = $"leaderships {string.Join(' ', leads)}; in percent of {alone >> 20} MiB, data "
+            long[] data = [.. members.Select(member => 100 * Number(member["bytes"]) / whole)];
+            long[] disks = [.. Enumerable.Range(0, Largest).Select(member => 100 * DiskBytesOf(member) / whole)];
+            figures = $"leaderships {string.Join(' ', leads)}; in percent of {whole >> 20} MiB, data "
                 + $"{string.Join(' ', data)} and disks {string.Join(' ', disks)}";
             if (look % 5 == 0) { Note(figures); }
             if (members.Length == Largest && data.Min() > 0 && data.Concat(disks).Max() < 50
@@ -128,7 +128,7 @@ public sealed class GrowthDrillTests(ITestOutputHelper output) : IDisposable
         Assert.Fail($"The nine members have not become balanced: {figures}\n{Describe()}");
     }
 
-    // The write-ahead log has the same size whatever a member holds. A file that two shards share counts once.
+    // The write-ahead log depends on recent writes, not on the data. A file that two shards share counts once.
     private long DiskBytesOf(int member) =>
         Number(Tool.Run("du", ["-sb", "--exclude=wal", In($"n{member}")]).Output.Split('\t')[0]);
 

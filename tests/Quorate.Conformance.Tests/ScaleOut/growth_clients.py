@@ -73,7 +73,7 @@ class Protocol:
 
 
 class Etcd(Protocol):
-    old_count = 100
+    old_count, old_bytes = 200, 500
 
     def connect(self):
         self.client = etcd3.client(HOST)
@@ -174,7 +174,7 @@ class DynamoDb(Protocol):
 
 
 class S3(Protocol):
-    old_count, old_bytes = 10, 100_000
+    old_count, old_bytes = 10, 50_000
 
     def connect(self):
         self.client = aws("s3", 9000)
@@ -197,7 +197,7 @@ class S3(Protocol):
 class Amqp(Protocol):
     """Each message goes to a queue that keeps it, and to the consumer's exclusive queue."""
 
-    old_count = 50
+    old_count, old_bytes = 100, 500
 
     def connect(self):
         self.channel = pika.BlockingConnection(pika.ConnectionParameters(HOST)).channel()
@@ -224,7 +224,7 @@ class Amqp(Protocol):
 
 
 class Sqs(Protocol):
-    old_count = 50
+    old_count, old_bytes = 100, 500
 
     def connect(self):
         self.client = aws("sqs", 5672)
