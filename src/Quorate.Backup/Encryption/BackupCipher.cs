@@ -43,7 +43,7 @@ internal sealed class BackupCipher : IDisposable
     }
 
     /// <summary>The number of the next segment, from 0.</summary>
-    public long Segment { get; private set; }
+    public long Number { get; private set; }
 
     // No manifest, dump, list of chunks or snapshot of etcd begins with these bytes.
     private static ReadOnlySpan<byte> Magic => "\0QRTENC"u8;
@@ -138,7 +138,7 @@ internal sealed class BackupCipher : IDisposable
             return false;
         }
 
-        Segment++;
+        Number++;
         return true;
     }
 
@@ -160,18 +160,18 @@ internal sealed class BackupCipher : IDisposable
     // Returns the length of the output. The header precedes the first segment.
     private int Encrypt(ReadOnlySpan<byte> text, Span<byte> output)
     {
-        int start = Segment == 0 ? HeaderBytes : 0;
+        int start = Number == 0 ? HeaderBytes : 0;
         _header.AsSpan(0, start).CopyTo(output);
         _aes.Encrypt(
             Nonce(text.Length, stackalloc byte[NonceBytes]), text, output.Slice(start, text.Length),
             output.Slice(start + text.Length, TagBytes), _header);
-        Segment++;
+        Number++;
         return start + text.Length + TagBytes;
     }
 
     private Span<byte> Nonce(int textLength, Span<byte> nonce)
     {
-        BinaryPrimitives.WriteInt64BigEndian(nonce, Segment);
+        BinaryPrimitives.WriteInt64BigEndian(nonce, Number);
         BinaryPrimitives.WriteInt32BigEndian(nonce[sizeof(long)..], textLength < SegmentBytes ? 1 : 0);
         return nonce;
     }

@@ -87,10 +87,10 @@ internal sealed class BackupReader : SequentialStream
         if (length < BackupCipher.TagBytes || !cipher.TryDecrypt(_segment.AsSpan(0, length)))
         {
             throw new CorruptFileException(
-                _path, BackupCipher.HeaderBytes + (cipher.Segment * _segment.Length),
+                _path, BackupCipher.HeaderBytes + (cipher.Number * _segment.Length),
                 length < BackupCipher.TagBytes ? "it is truncated, because its last encrypted segment is missing"
                 : isLast ? "its last encrypted segment fails authentication, so the file is truncated or modified"
-                : $"encrypted segment {cipher.Segment} fails authentication, so it is modified or out of order");
+                : $"encrypted segment {cipher.Number} fails authentication, so it is modified or out of order");
         }
 
         (_unread, _hasEnded) = (_segment.AsMemory(0, length - BackupCipher.TagBytes), isLast);

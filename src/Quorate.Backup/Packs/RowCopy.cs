@@ -128,7 +128,8 @@ internal sealed class RowCopy(IRowSource source, IBackupStore store, Cancellatio
         }
 
         await AskAsync(shard);
-        if (_answer.Length != asked.Count || _answer.Written.ContainsAnyExceptInRange((byte)0, (byte)SegmentState.Empty))
+        if (_answer.Length != asked.Count
+            || _answer.Written.ContainsAnyExceptInRange((byte)0, (byte)SegmentState.Empty))
         {
             throw Malformed();
         }

@@ -218,7 +218,8 @@ internal sealed class ClusterBackup
         }
     }
 
-    private static KeyspaceBackup Describe(ulong cluster, KeyspaceSettings keyspace, DumpHeader first, BackupFile file) =>
+    private static KeyspaceBackup Describe(
+        ulong cluster, KeyspaceSettings keyspace, DumpHeader first, BackupFile file) =>
         first.Cluster == cluster && first.Shard.Value == keyspace.Shard
             ? new(keyspace, Math.Max(1, first.Group.Count), first.Revision, file)
             : throw new BackupInterruptedException("the member sent another keyspace of the same name");

@@ -32,7 +32,8 @@ internal sealed class SimRowSource(IReadOnlyList<PinnedView> views, DumpContent 
             while (rows.MoveNext())
             {
                 chunks.AddRange(content.Chunks?.ChunksOf(rows.Key, rows.Value) ?? []);
-                if (!stored.MoveNext() || !stored.Key.SequenceEqual(rows.Key) || !stored.Value.SequenceEqual(rows.Value))
+                if (!stored.MoveNext() || !stored.Key.SequenceEqual(rows.Key)
+                    || !stored.Value.SequenceEqual(rows.Value))
                 {
                     return $"{header.Shard} differs at the row {Convert.ToHexString(rows.Key)}";
                 }
