@@ -11,7 +11,7 @@ namespace Quorate.Simulation;
 /// </summary>
 internal sealed record BackupWorkload : SimWorkload
 {
-    /// <summary>From this seed on, tables have the hashes of values, and backups are stored and read back.</summary>
+    /// <summary>From this seed on, value files have hashes, and backups are stored and read back.</summary>
     public const ulong FirstStoringSeed = 100_000_000;
 
     private const long LongestPauseMicros = 1_400_000;

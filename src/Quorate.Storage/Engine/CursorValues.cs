@@ -9,10 +9,12 @@ internal sealed class CursorValues
     private const int BulkAheadBytes = 256 * 1024;
     private const int LargeAheadBytes = 32 * 1024;
     private const int MaxFiles = 64;
+    private const int MaxHashedFiles = 2048;
     private const int SingleReads = 8; // A short scan gains nothing from buffers.
 
     private ValueReader? _bulk;
     private ValueReader?[] _large = [];
+    private Dictionary<ulong, ValueHashes>? _hashes;
     private Block? _current;
     private ValuePlace _place;
     private long _misses;
@@ -47,8 +49,21 @@ internal sealed class CursorValues
         return (_large[index % MaxFiles] ??= new(LargeAheadBytes)).Read(file, place);
     }
 
+    // Null if the value's file has no hash of it.
+    public ulong? FindHash(TableFile table, ValuePlace place)
+    {
+        if (!(_hashes ??= []).TryGetValue(place.File, out ValueHashes? hashes))
+        {
+            if (_hashes.Count == MaxHashedFiles) { _hashes.Clear(); }
+            _hashes[place.File] = hashes = new(table.FileOf(place));
+        }
+
+        return hashes.Find(place.Offset);
+    }
+
     public void Release()
     {
+        _hashes = null;
         _bulk?.Release();
         foreach (ValueReader? reader in _large) { reader?.Release(); }
         _current?.Release();

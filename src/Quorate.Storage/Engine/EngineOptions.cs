@@ -48,7 +48,7 @@ public sealed record EngineOptions
     /// </summary>
     public int LargeValueBytes { get; init; } = 512;
 
-    /// <summary>True if a pointer to a value has its hash, so that backups need not read it. Default: true.</summary>
+    /// <summary>True if value files have hashes, so that backups need not read the values. Default: true.</summary>
     public bool HashesValues { get; init; } = true;
 
     /// <summary>Bits of Bloom filter per key. Default: 10: about 1 % false positives.</summary>

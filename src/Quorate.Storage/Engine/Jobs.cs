@@ -14,9 +14,8 @@ internal sealed record EngineContext(IFileSystem Files, string Directory, Engine
 
     public RangeNotes Notes { get; } = new();
 
-    // What the pointer to a value stores; 0 for nothing. Hashes need the same feature level as heads.
-    public ulong HashOf(ReadOnlySpan<byte> value) =>
-        SeparatesLargeValues && Options.HashesValues ? RowHash.OfValue(value) : 0;
+    // Hashes need the same feature level as heads.
+    public bool HashesValues => SeparatesLargeValues && Options.HashesValues;
 
     // The length of the head, if the value goes to a value file as a large one.
     public int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>

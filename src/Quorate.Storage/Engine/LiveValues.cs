@@ -14,7 +14,8 @@ internal sealed class LiveValues
         _files = files;
         foreach ((ValueFile file, long live) in files)
         {
-            Bytes += file.Length;
+            Bytes += file.ValuesEnd;
+            HashBytes += file.Length - file.ValuesEnd;
             DeadBytes += DeadOf(file, live);
         }
     }
@@ -25,8 +26,10 @@ internal sealed class LiveValues
     public IEnumerable<(ValueFile File, long Live)> WithGarbage =>
         _files.Where(static entry => DeadOf(entry.File, entry.Live) > 0);
 
-    // Of all of them.
+    // Of all of them, without their hashes.
     public long Bytes { get; }
+
+    public long HashBytes { get; }
 
     // The bytes that no table points to.
     public long DeadBytes { get; }
@@ -46,11 +49,11 @@ internal sealed class LiveValues
         if (DeadBytes < Math.Max(minDead, Bytes / part)) { return ([], 0); }
         var files = new List<ulong>();
         long dead = 0;
-        var sorted = _files.OrderByDescending(static one => 1000 * DeadOf(one.File, one.Live) / one.File.Length);
+        var sorted = _files.OrderByDescending(static one => 1000 * DeadOf(one.File, one.Live) / one.File.ValuesEnd);
         foreach ((ValueFile file, long live) in sorted)
         {
             maxLive -= live;
-            if (files.Count > 0 && (maxLive < 0 || DeadOf(file, live) < file.Length / part)) { break; }
+            if (files.Count > 0 && (maxLive < 0 || DeadOf(file, live) < file.ValuesEnd / part)) { break; }
             files.Add(file.Number);
             dead += DeadOf(file, live);
         }
@@ -101,5 +104,5 @@ internal sealed class LiveValues
         }
     }
 
-    private static long DeadOf(ValueFile file, long live) => file.Length - ValueFormat.HeaderBytes - live;
+    private static long DeadOf(ValueFile file, long live) => file.ValuesEnd - ValueFormat.HeaderBytes - live;
 }

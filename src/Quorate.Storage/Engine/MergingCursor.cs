@@ -27,6 +27,8 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
 
     public override ReadOnlySpan<byte> StoredValue => sources[_current].StoredValue;
 
+    public override ulong ValueHash => sources[_current].ValueHash;
+
     // True if the current record comes from the last source, so no other source has its key.
     public bool IsInOldest => _current == sources.Length - 1;
 

@@ -143,7 +143,7 @@ internal sealed class Reclaimer(EngineOptions options)
         }
 
         if (NextCollection(tables, _part) is { } collection) { return collection; }
-        bool hasShrunk = tables.Bytes + tables.Values.Bytes <= _surveyedBytes - options.MinGarbageBytes;
+        bool hasShrunk = tables.DiskBytes <= _surveyedBytes - options.MinGarbageBytes;
         _step = hasShrunk ? Step.SurveyFiles : Step.None;
         _hasCollectionFailed &= !hasShrunk;
         return null;

@@ -26,6 +26,8 @@ internal abstract class SourceCursor
     // The value as its value file stores it. Only for a record with a place.
     public virtual ReadOnlySpan<byte> StoredValue => Value;
 
+    public virtual ulong ValueHash => RowHash.OfValue(Value);
+
     public abstract void SeekFirst();
 
     public abstract void SeekLast();

@@ -82,7 +82,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     public bool HasWaitingMemTables => _waiting.Count > 0;
 
     /// <summary>Bytes of all live files; not those that only views and checkpoints still hold.</summary>
-    public long DiskBytes => _tables.Bytes + _tables.Values.Bytes;
+    public long DiskBytes => _tables.DiskBytes;
 
     /// <summary>The part of <see cref="DiskBytes"/> that lies in value files, and that no table points to.</summary>
     public long DeadValueBytes => _tables.Values.Bytes - _tables.ValueBytes;

@@ -38,7 +38,7 @@ internal sealed class StoreCursor : ICursor
 
     public ValueHead Head => _isValid ? _merged.Head : throw NoKey();
 
-    public ulong ValueHash => _isValid && _merged.Place.Hash is not 0 and var stored ? stored : RowHash.OfValue(Value);
+    public ulong ValueHash => _isValid ? _merged.ValueHash : throw NoKey();
 
     public bool SeekFirst()
     {

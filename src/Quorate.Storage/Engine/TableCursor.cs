@@ -37,6 +37,8 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
 
     public override ReadOnlySpan<byte> StoredValue => Values.ReadStored(Table, Place);
 
+    public override ulong ValueHash => (IsElsewhere ? Values.FindHash(Table, Place) : null) ?? base.ValueHash;
+
     public bool IsElsewhere => _path[_depth].IsElsewhere;
 
     public long BlockOffset => _path[_depth].BlockOffset;

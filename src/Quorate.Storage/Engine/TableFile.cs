@@ -79,7 +79,7 @@ internal sealed class TableFile : EngineFile
     // Bytes of value files that it points to. For a cut table this is an estimate.
     public long ValueBytes { get; }
 
-    public bool HasLargeValues => Footer.Version == TableFormat.HeadsVersion;
+    public bool HasLargeValues => Footer.Version >= TableFormat.HeadsVersion;
 
     // Its size in the eyes of the picker. Large values count, or their pointers would shadow garbage for too long.
     public long LevelBytes => Bytes + (HasLargeValues ? ValueBytes : 0);

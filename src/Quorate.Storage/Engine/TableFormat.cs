@@ -91,9 +91,9 @@ internal readonly record struct TableFooter(BlockHandle Filter, BlockHandle Prop
         }
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(bytes[48..]);
-        if (version is < TableFormat.PlainVersion or > TableFormat.HashesVersion)
+        if (version is < TableFormat.PlainVersion or > TableFormat.HeadsVersion)
         {
-            return $"format version {version} is not known, only {TableFormat.PlainVersion} to {TableFormat.HashesVersion}";
+            return $"format version {version} is not known, only {TableFormat.PlainVersion} to {TableFormat.HeadsVersion}";
         }
 
         ulong named = BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]);
@@ -189,8 +189,7 @@ internal static class TableFormat
     public const uint RangesVersion = 3; // The same, and ranges of keys were deleted.
     public const uint TimesVersion = 4;  // The same, with or without ranges, and keys tell when they were written.
     public const uint ValuesVersion = 5; // The same, with or without times, and some values are in files of their own.
-    public const uint HeadsVersion = 6;  // The same, and some pointers have a head. Any pointer may have a hash.
-    public const uint HashesVersion = 7; // As version 5, and some pointers have a hash.
+    public const uint HeadsVersion = 6;  // The same, and some pointers have a head.
     public const int MaxIndexDepth = 32; // A level has at most half as many blocks as the one below.
     public const string Extension = ".sst";
 

@@ -72,7 +72,8 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
 
         if (Evacuated.AsSpan().BinarySearch(place.File) >= 0)
         {
-            place = OpenValues().Add(record.StoredValue) with { LargeLength = place.LargeLength, Hash = place.Hash };
+            ulong? hash = place.IsCompressed && context.HashesValues ? record.ValueHash : null;
+            place = OpenValues().Add(record.StoredValue, hash) with { LargeLength = place.LargeLength };
         }
 
         table.Add(key, place, record.Head.Bytes);
@@ -84,12 +85,9 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
         {
             bool compresses = context.Options.CompressFromLevel < TableSet.LevelCount;
             ValuePlace place = compresses ? OpenValues().AddCompressed(value) : OpenValues().Add(value);
-            table.Add(key, place with { LargeLength = value.Length, Hash = context.HashOf(value) }, value[..head]);
+            table.Add(key, place with { LargeLength = value.Length }, value[..head]);
         }
-        else if (context.IsBulk(key, value))
-        {
-            table.Add(key, OpenValues().Add(value) with { Hash = context.HashOf(value) }, head: default);
-        }
+        else if (context.IsBulk(key, value)) { table.Add(key, OpenValues().Add(value), head: default); }
         else { table.Add(key, value, isTombstone: false); }
     }
 
@@ -102,7 +100,8 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
             Begun++;
         }
 
-        return _valueWriter ??= new(context.Files, context.Directory, firstNumber + (ulong)Begun - 1);
+        return _valueWriter ??=
+            new(context.Files, context.Directory, firstNumber + (ulong)Begun - 1, context.HashesValues);
     }
 
     private void EndValues()

@@ -87,6 +87,8 @@ internal sealed class TableSet : Shared
 
     public bool HasLargeValues { get; }
 
+    public long DiskBytes => Bytes + Values.Bytes + Values.HashBytes;
+
     public long Records { get; }
 
     // True if no other set, and no job, has any of its tables.
@@ -232,6 +234,8 @@ internal sealed class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use
     public override ValueHead Head => _cursor.Head;
 
     public override ReadOnlySpan<byte> StoredValue => _cursor.StoredValue;
+
+    public override ulong ValueHash => _cursor.ValueHash;
 
     public override void SeekFirst()
     {

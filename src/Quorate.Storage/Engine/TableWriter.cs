@@ -34,7 +34,6 @@ internal sealed class TableWriter : IDisposable
     private ulong _valueBytes;
     private ulong _newest;
     private long _largeBytes;
-    private bool _hasHashes;
 
     // It may have more than records: deleted ranges, or values that are elsewhere.
     public TableWriter(IFileSystem files, string directory, ulong number, EngineOptions options, EngineKeys keys, int level, bool mayHaveMore = false)
@@ -82,7 +81,6 @@ internal sealed class TableWriter : IDisposable
         ref ValueUse use = ref CollectionsMarshal.AsSpan(_elsewhere)[at];
         use = use with { Values = use.Values + 1, Bytes = use.Bytes + place.StoredBytes };
         if (place.IsLarge) { _largeBytes += place.StoredBytes; }
-        _hasHashes |= place.Hash != 0;
         Added(key, place.ValueLength);
     }
 
@@ -124,7 +122,6 @@ internal sealed class TableWriter : IDisposable
             Values = [.. _elsewhere.Select(use => use with { Length = values.LengthOf(use.File) })],
         };
         uint version = _largeBytes > 0 ? TableFormat.HeadsVersion
-            : _hasHashes ? TableFormat.HashesVersion
             : _elsewhere.Count > 0 ? TableFormat.ValuesVersion
             : ranges.IsEmpty ? _version : Math.Max(_version, TableFormat.RangesVersion);
         properties.Write(block, version);

@@ -23,6 +23,9 @@ internal sealed class ValueFile : EngineFile
 
     public override long Length { get; }
 
+    // Its length without the hashes.
+    public long ValuesEnd { get; private init; }
+
     public override string Name => ValueFormat.NameOf(Number);
 
     public override ulong Order => (2 * Number) + 1; // Behind the table that was written with it.
@@ -34,8 +37,9 @@ internal sealed class ValueFile : EngineFile
         try
         {
             if (file.Length != length) { throw new CorruptFileException(path, file.Length, $"it has {file.Length} bytes, a table says {length}"); }
-            CheckHeader(file, number);
-            return new(files, file, number, length);
+            long end = (CheckHeader(file, number) ? ValueHashes.ReadStart(file, number) : length)
+                ?? throw new CorruptFileException(path, length, "the trailer is damaged");
+            return new(files, file, number, length) { ValuesEnd = end };
         }
         catch
         {
@@ -109,7 +113,7 @@ internal sealed class ValueFile : EngineFile
         if (from.Length == 0)
         {
             if (File.Length != Length) { throw new CorruptFileException(Path, File.Length, $"it has {File.Length} bytes, a table says {Length}"); }
-            CheckHeader(File, Number);
+            _ = CheckHeader(File, Number);
         }
 
         var scan = new ValueScan(File, Number, Length, from.Length == 0 ? ValueFormat.HeaderBytes : BinaryPrimitives.ReadInt64LittleEndian(from));
@@ -140,18 +144,24 @@ internal sealed class ValueFile : EngineFile
         return null;
     }
 
-    private static void CheckHeader(IFile file, ulong number)
-    {
-        if (HeaderDefect(file, number) is not { } defect) { return; }
-        file.ForgetCached(0, ValueFormat.HeaderBytes);
-        if (HeaderDefect(file, number) is not null) { throw new CorruptFileException(file.Path, 0, defect); }
-    }
-
-    private static string? HeaderDefect(IFile file, ulong number)
+    // Returns true if the file has hashes.
+    private static bool CheckHeader(IFile file, ulong number)
     {
         Span<byte> header = stackalloc byte[ValueFormat.HeaderBytes];
-        return ValueFormat.CheckHeader(header[..EngineFiles.Read(file, 0, header, "the header")], number);
+        if (HeaderDefect(file, number, header) is { } defect)
+        {
+            file.ForgetCached(0, ValueFormat.HeaderBytes);
+            if (HeaderDefect(file, number, header) is not null)
+            {
+                throw new CorruptFileException(file.Path, 0, defect);
+            }
+        }
+
+        return ValueFormat.HasHashes(header);
     }
+
+    private static string? HeaderDefect(IFile file, ulong number, Span<byte> header) =>
+        ValueFormat.CheckHeader(header[..EngineFiles.Read(file, 0, header, "the header")], number);
 
     // A value enters the cache as a scanned block does, because a block of pointers serves many more keys.
     private Block Keep(ValuePlace place, Block block)

@@ -10,9 +10,6 @@ namespace Quorate.Storage.Engine;
 /// <param name="LargeLength">The uncompressed length of a large value; 0 for a bulk value.</param>
 internal readonly record struct ValuePlace(ulong File, long Offset, int Length, int LargeLength = 0)
 {
-    // The RowHash.OfValue of the uncompressed value; 0 if the pointer has none.
-    public ulong Hash { get; init; }
-
     public bool IsNone => Length == 0;
 
     // A large value has a head in the table, may be compressed, and is cached. A bulk value has none of that.
@@ -27,12 +24,6 @@ internal readonly record struct ValuePlace(ulong File, long Offset, int Length, 
 
     public void Write(ByteWriter writer, ReadOnlySpan<byte> head)
     {
-        if (Hash != 0)
-        {
-            writer.U8(0); // No file has this number.
-            writer.U64(Hash);
-        }
-
         writer.VarUInt(File);
         writer.VarUInt((ulong)Offset);
         writer.VarUInt((ulong)Length);
@@ -44,15 +35,14 @@ internal readonly record struct ValuePlace(ulong File, long Offset, int Length, 
     public static bool TryRead(ReadOnlySpan<byte> bytes, out ValuePlace place, out ReadOnlySpan<byte> head)
     {
         var reader = new ByteReader(bytes);
-        (ulong file, ulong hash) = (reader.VarUInt(), 0);
-        if (file == 0) { (hash, file) = (reader.U64(), reader.VarUInt()); }
+        ulong file = reader.VarUInt();
         ulong offset = reader.VarUInt();
         int length = reader.Count(BlockBuilder.Elsewhere - 1);
         int large = reader.AtEnd ? 0 : length + reader.Count(BlockBuilder.Elsewhere - 1);
         head = reader.Raw(reader.Remaining);
         bool isPlace = !reader.Failed && length > 0 && offset <= long.MaxValue / 2
             && head.Length <= large && large <= StoredBlock.MostOfOneByte * length;
-        place = isPlace ? new(file, (long)offset, length, large) { Hash = hash } : default;
+        place = isPlace ? new(file, (long)offset, length, large) : default;
         return isPlace;
     }
 }
@@ -97,6 +87,7 @@ internal static class ValueFormat
 {
     public const ulong Magic = 0x314C41564D4C5251; // "QRLMVAL1"
     public const uint Version = 1;
+    public const uint HashesVersion = 2; // The hashes of the values follow them.
     public const int HeaderBytes = 24;
     public const int PrefixBytes = 8; // The length and the checksum before each value.
     public const string Extension = ".val";
@@ -105,14 +96,17 @@ internal static class ValueFormat
 
     public static bool IsName(string name) => TableFormat.IsNumber(name, Extension);
 
-    public static void WriteHeader(ByteWriter writer, ulong number)
+    public static void WriteHeader(ByteWriter writer, ulong number, bool hasHashes)
     {
         int start = writer.Length;
         writer.U64(Magic);
-        writer.U32(Version);
+        writer.U32(hasHashes ? HashesVersion : Version);
         writer.U64(number);
         writer.U32(Crc32C.Compute(writer.Written[start..]));
     }
+
+    public static bool HasHashes(ReadOnlySpan<byte> header) =>
+        BinaryPrimitives.ReadUInt32LittleEndian(header[8..]) == HashesVersion;
 
     // What is wrong with the header; null if nothing is.
     public static string? CheckHeader(ReadOnlySpan<byte> header, ulong number)
@@ -125,7 +119,11 @@ internal static class ValueFormat
         }
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(header[8..]);
-        if (version != Version) { return $"format version {version} is not known, only {Version}"; }
+        if (version is not (Version or HashesVersion))
+        {
+            return $"format version {version} is not known, only {Version} to {HashesVersion}";
+        }
+
         ulong named = BinaryPrimitives.ReadUInt64LittleEndian(header[12..]);
         return named == number ? null : $"this is file {named:x16}, expected {number:x16}";
     }

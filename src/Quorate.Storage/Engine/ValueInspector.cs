@@ -45,6 +45,7 @@ public static class ValueInspector
         var damage = new List<FileDamage>();
         if (ValueFormat.CheckHeader(header.AsSpan(0, count), number) is { } wrong) { damage.Add(new(0, wrong)); }
 
+        long? end = ValueFormat.HasHashes(header) ? ValueHashes.ReadStart(file, number) : length;
         var scan = new ValueScan(file, number, length, ValueFormat.HeaderBytes);
         (long values, long bytes) = (0, 0);
         while (!scan.IsAtEnd)
@@ -56,10 +57,12 @@ public static class ValueInspector
                 continue;
             }
 
+            if (offset >= end) { continue; }
             values++;
             bytes += scan.Offset - offset - ValueFormat.PrefixBytes;
         }
 
+        if (end is null && damage.Count == 0) { damage.Add(new(length, "the trailer is missing")); }
         return new(path, length, number, values, bytes, [.. damage]);
     }
 }

@@ -13,13 +13,15 @@ internal sealed class ValueWriter : IDisposable
     private readonly ByteWriter _pending = new(WriteBytes + (WriteBytes / 4));
     private readonly ByteWriter _compressed = new();
     private readonly CompressionBackoff _backoff = new();
+    private readonly ByteWriter? _hashes;
     private long _written;
 
-    public ValueWriter(IFileSystem files, string directory, ulong number)
+    public ValueWriter(IFileSystem files, string directory, ulong number, bool hasHashes = false)
     {
         Number = number;
         _file = files.Open(EngineFiles.PathOf(directory, ValueFormat.NameOf(number)), OpenMode.Create);
-        ValueFormat.WriteHeader(_pending, number);
+        ValueFormat.WriteHeader(_pending, number, hasHashes);
+        _hashes = hasHashes ? new() : null;
     }
 
     public ulong Number { get; }
@@ -33,10 +35,22 @@ internal sealed class ValueWriter : IDisposable
         _compressed.Clear();
         int length = LZ4Codec.Encode(value, _compressed.Reserve(value.Length - 1 - (value.Length / 8)));
         _backoff.Report(length > 0);
-        return Add(length > 0 ? _compressed.Written[..length] : value);
+        return length > 0 ? Add(_compressed.Written[..length], RowHash.OfValue(value)) : Add(value);
     }
 
-    public ValuePlace Add(ReadOnlySpan<byte> value)
+    // A compressed value needs the hash of its uncompressed bytes.
+    public ValuePlace Add(ReadOnlySpan<byte> value, ulong? hash = null)
+    {
+        if (_hashes is not null && Bytes <= uint.MaxValue)
+        {
+            _hashes.U32((uint)Bytes);
+            _hashes.U64(hash ?? RowHash.OfValue(value));
+        }
+
+        return Append(value);
+    }
+
+    private ValuePlace Append(ReadOnlySpan<byte> value)
     {
         long offset = Bytes;
         ValueFormat.WritePrefix(_pending, Number, offset, value);
@@ -57,12 +71,26 @@ internal sealed class ValueWriter : IDisposable
     // Writes the rest and syncs the file; its name is durable only after a sync of the directory. Gives its length.
     public long Finish()
     {
+        if (_hashes is not null) { AppendHashes(_hashes); }
         WritePending();
         _file.Sync();
         return _written;
     }
 
     public void Dispose() => _file.Dispose();
+
+    private void AppendHashes(ByteWriter hashes)
+    {
+        long start = Bytes;
+        for (int at = 0; at < hashes.Length; at += ValueHashes.PageBytes)
+        {
+            Append(hashes.Written.Slice(at, Math.Min(ValueHashes.PageBytes, hashes.Length - at)));
+        }
+
+        hashes.Clear();
+        hashes.U64((ulong)start);
+        Append(hashes.Written);
+    }
 
     private void WritePending()
     {

@@ -50,7 +50,7 @@ internal sealed class BackedUpShard : IBackupSource, IDisposable
     public void Put(int row, int valueBytes)
     {
         byte[] value = new byte[valueBytes];
-        _random.NextBytes(value);
+        _random.NextBytes(value.AsSpan(0, row % 3 == 0 ? valueBytes / 2 : valueBytes)); // Some values are compressed.
         Engine.Put(KeyOf(row), value);
     }
 
@@ -87,7 +87,8 @@ internal sealed class BackedUpShard : IBackupSource, IDisposable
         foreach (string name in _disk.List(Name).Where(ValueFormat.IsName))
         {
             using IFile file = _disk.Open($"{Name}/{name}", OpenMode.ReadWrite);
-            file.Write(ValueFormat.HeaderBytes, new byte[file.Length - ValueFormat.HeaderBytes]);
+            long end = ValueHashes.ReadStart(file, TableInspector.NumberOf(name)!.Value)!.Value;
+            file.Write(ValueFormat.HeaderBytes, new byte[end - ValueFormat.HeaderBytes]);
         }
     }
 

@@ -1,0 +1,82 @@
+using System.Buffers.Binary;
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// Reads the hashes at the end of one value file, for one cursor. They are not in the tables, which compactions rewrite
+/// ten times as often. Files.md has the format.
+/// </summary>
+internal sealed class ValueHashes(ValueFile file)
+{
+    public const int EntryBytes = sizeof(uint) + sizeof(ulong);
+    public const int PageBytes = 128 * EntryBytes;
+
+    private const int StoredPageBytes = ValueFormat.PrefixBytes + PageBytes;
+    private const int TrailerBytes = ValueFormat.PrefixBytes + sizeof(long);
+
+    private readonly byte[] _page = new byte[PageBytes];
+    private int _number = -1;
+    private int _count;
+
+    // Reads from the trailer where the values end. Null if the trailer is damaged.
+    public static long? ReadStart(IFile file, ulong number)
+    {
+        long at = Math.Max(0, file.Length - TrailerBytes);
+        Span<byte> trailer = stackalloc byte[TrailerBytes];
+        for (int attempt = 0; attempt < 2; attempt++)
+        {
+            int count = EngineFiles.Read(file, at, trailer, "the trailer");
+            long start = BinaryPrimitives.ReadInt64LittleEndian(trailer[ValueFormat.PrefixBytes..]);
+            bool isIntact = ValueFormat.CheckValue(trailer[..count], number, at) is null;
+            if (isIntact && start >= ValueFormat.HeaderBytes && start <= at) { return start; }
+            file.ForgetCached(at, TrailerBytes);
+        }
+
+        return null;
+    }
+
+    // Null if the file has no hash of that value. The search begins at the last page or at a guess, and its neighbor.
+    public ulong? Find(long offset)
+    {
+        long bytes = Math.Max(0, file.Length - TrailerBytes - file.ValuesEnd);
+        (int low, int high) = (0, (int)((bytes + StoredPageBytes - 1) / StoredPageBytes) - 1);
+        int page = _number >= 0 ? _number : (int)Math.Min(high, offset * (high + 1) / file.ValuesEnd);
+        for (bool isFirst = true; low <= high; isFirst = false)
+        {
+            if (page != _number) { Load(page, bytes); }
+            if (offset < OffsetAt(0)) { high = page - 1; }
+            else if (offset > OffsetAt(_count - 1)) { low = page + 1; }
+            else { return FindInPage(offset); }
+            page = !isFirst ? (low + high) / 2 : page < low ? low : high;
+        }
+
+        return null;
+    }
+
+    private uint OffsetAt(int entry) => BinaryPrimitives.ReadUInt32LittleEndian(_page.AsSpan(entry * EntryBytes));
+
+    private ulong? FindInPage(long offset)
+    {
+        (int low, int high) = (0, _count - 1);
+        while (low < high)
+        {
+            int middle = (low + high) / 2;
+            (low, high) = OffsetAt(middle) < offset ? (middle + 1, high) : (low, middle);
+        }
+
+        return OffsetAt(low) == offset
+            ? BinaryPrimitives.ReadUInt64LittleEndian(_page.AsSpan((low * EntryBytes) + sizeof(uint)))
+            : null;
+    }
+
+    private void Load(int page, long allBytes)
+    {
+        long start = (long)page * StoredPageBytes;
+        int length = (int)Math.Clamp(allBytes - start - ValueFormat.PrefixBytes, EntryBytes, PageBytes);
+        Block block = file.Read(new(file.Number, file.ValuesEnd + start, length));
+        block.Span[ValueFormat.PrefixBytes..].CopyTo(_page);
+        block.Release();
+        (_number, _count) = (page, length / EntryBytes);
+    }
+}
