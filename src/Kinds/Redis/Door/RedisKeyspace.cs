@@ -62,6 +62,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         ShardClient.Wrap = command => ScriptQuery.Wrap(this, command);
         (ChangeSenders, RemoteChanges) = (new(this), new(this));
         Evictor = new CacheEvictor(this);
+        Masters = new MasterChanges(this);
         Access = new AccessGate(this);
         Clients = new ClientLimits(this);
         Members = new MemberCalls(this, node);
@@ -152,6 +153,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
     /// <summary>Returns the advertised address of this member's first port with a scheme, if it has one.</summary>
     public Func<string, (string Host, int Port)?> AddressOf { get; init; } = static _ => null;
+
+    /// <summary>Notices when the slot maps of cluster clients become outdated.</summary>
+    public MasterChanges Masters { get; }
 
     /// <summary>The Sentinels that clients have used, by the scheme of their port.</summary>
     public ConcurrentDictionary<string, Sentinel> Sentinels { get; } = new(StringComparer.Ordinal);

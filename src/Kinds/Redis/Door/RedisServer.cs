@@ -184,6 +184,7 @@ internal sealed class RedisServer(RedisServerOptions options)
             {
                 keyspace.LookForLeft();
                 keyspace.RenewLeases();
+                keyspace.Masters.Tick();
                 keyspace.Clients.CloseIdle(keyspace.Scheduler.CoarseMilliseconds);
                 foreach (Sentinel sentinel in keyspace.Sentinels.Values) { sentinel.Tick(); }
                 keyspace.IsShortOfSpace = _options.Node.ProblemsOf(keyspace.Name)

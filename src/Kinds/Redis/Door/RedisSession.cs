@@ -118,7 +118,10 @@ internal sealed class RedisSession
     public CancellationToken Stops { get; init; }
 
     /// <summary>True if it is to see one of a cluster's nodes.</summary>
-    public bool IsCluster { get; init; }
+    public bool IsCluster { get => Listing is not null; init => Listing = value ? new(Keyspace.Masters) : null; }
+
+    /// <summary>The state of a cluster client's listings; null for other clients.</summary>
+    public KeyListing? Listing { get; private init; }
 
     /// <summary>The URL scheme of the client's port.</summary>
     public string Scheme

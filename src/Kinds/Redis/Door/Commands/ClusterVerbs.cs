@@ -59,6 +59,7 @@ internal static class ClusterVerbs
     private static DoorVerb Follow(Action<ClusterMap, Arguments, ReplyWriter> answer) => (session, words, reply) =>
     {
         session.FollowsMap = true;
+        session.Listing?.Refresh();
         return Mapped(answer)(session, words, reply);
     };
 

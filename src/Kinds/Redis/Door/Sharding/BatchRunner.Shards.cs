@@ -130,6 +130,7 @@ internal sealed partial class BatchRunner
             User = session.Access.Caller,
             Map = redirects ? map : null,
             Listed = lists && map is not null ? map.ListedShards(keyspace) : keyspace.Groups,
+            Listing = session.Listing,
             SendsSlots = KeyRouting.SendsSlots(_keyspace),
         };
         Batch.ForEach(scattered.Add);

@@ -37,6 +37,9 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
     /// <summary>The shards that the commands with <see cref="CommandTraits.ListsKeys"/> cover.</summary>
     public ImmutableArray<KeyspaceGroup> Listed { get; init; } = keyspace.Groups;
 
+    /// <summary>See <see cref="RedisSession.Listing"/>.</summary>
+    public KeyListing? Listing { get; init; }
+
     /// <summary>True if each part names the slots that its shard is believed to have.</summary>
     public bool SendsSlots { get; init; }
 
@@ -78,6 +81,7 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
             if (Map?.Redirect(slot) is { } moved && CommandSlot.Of(spec, words) >= 0) { Refuse(moved); }
             else { AddWhole(spec, words, slot); }
         }
+        else if (BeginsListing(spec, words) && Listing?.Refresh() == true) { Refuse(KeyListing.Outdated); }
         else if (spec.Spread == SpreadForm.Cursor) { AddScan(spec, words); }
         else if (spec.Spread == SpreadForm.Never)
         {
@@ -183,9 +187,13 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
         _commands.Add(new(spec.Spread == SpreadForm.Cursor ? SpreadForm.Cursor : SpreadForm.Whole, 1, null, next));
     }
 
-    // A scan finishes the shard that it has begun, even if another member leads that shard by now.
+    private static bool BeginsListing(CommandSpec spec, Arguments words) =>
+        spec.HasAny(CommandTraits.ListsKeys) && (spec.Spread != SpreadForm.Cursor || words[1] is [(byte)'0']);
+
+    // A scan finishes the shards that it began with, even if other members lead them by now.
     private void AddScan(CommandSpec spec, Arguments words)
     {
+        if (words[1] is [(byte)'0']) { Listing?.BeginScan(Listed); }
         if (words[1] is [(byte)'0'] && Listed[0].Slots.First is > 0 and var first)
         {
             byte[][] moved = [.. Enumerable.Range(0, words.Count).Select(i => words[i].ToArray())];
@@ -195,7 +203,9 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
         }
 
         int at = CommandSlot.OfCursor(words[1]);
-        int next = Listed.Select(static shard => shard.Slots.First).FirstOrDefault(slot => slot > at);
+        int next = keyspace.Groups
+            .Where(shard => shard.Slots.First > at && (Listed.Contains(shard) || Listing?.Scans(shard) == true))
+            .Select(static shard => shard.Slots.First).FirstOrDefault();
         AddWhole(spec, words, at, CommandSlot.CursorAt(next));
     }
 
