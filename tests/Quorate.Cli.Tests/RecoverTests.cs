@@ -222,7 +222,9 @@ public sealed class RecoverTests : IAsyncDisposable
         await Eventually.HoldsAsync(async () => Assert.Contains(
             "Cannot take over: no surviving standby member holds",
             await RunAsync("b", "recover --dry-run", ExitCode.Precondition), StringComparison.Ordinal));
-        await RunAsync("b", "recover --dry-run --allow-partial");
+        Assert.Matches(
+            "(?s)is partial: no surviving standby member.*use --allow-partial --yes",
+            await RunAsync("b", "recover --dry-run --allow-partial"));
 
         await RecoverAloneAsync("c");
         await ReadAllAsync("");

@@ -217,18 +217,21 @@ internal sealed class RecoverCommand
 
         await RequireSilenceAsync();
         plan.Write(text);
-        if (plan.Plan.Gap.Length > 0 && !parsed.GetValue(_allowPartial))
+        string gap = TerminalText.Clean(plan.Plan.Gap);
+        if (gap.Length > 0 && !parsed.GetValue(_allowPartial))
         {
             throw new CliException(
                 ExitCode.Precondition,
-                $"Cannot take over: {TerminalText.Clean(plan.Plan.Gap)}. Nothing was changed. Start the standby "
+                $"Cannot take over: {gap}. Nothing was changed. Start the standby "
                 + "members that are down, or accept this with --allow-partial.");
         }
 
+        if (gap.Length > 0) { text.WriteLine($"The takeover is partial: {gap}."); }
         if (plan.HasWork) { IdentifierReuse.WarnOfRecovery(await QuorumAdvice.FindStatusAsync(client, stop), text); }
         if (isDryRun || !plan.HasWork)
         {
-            if (plan.HasWork) { text.WriteLine($"To carry out this plan, use --yes {plan.Code}"); }
+            string flag = gap.Length > 0 ? "--allow-partial " : "";
+            if (plan.HasWork) { text.WriteLine($"To carry out this plan, use {flag}--yes {plan.Code}"); }
             if (isJson) { output.WriteLine(plan.ToJson("planned").ToJsonString()); }
             return isDryRun ? ExitCode.Ok : ExitCode.Unhealthy;
         }
