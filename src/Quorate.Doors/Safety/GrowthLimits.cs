@@ -42,28 +42,34 @@ internal sealed class GrowthLimits(SafetyFacts facts, VerdictDraft draft)
         .Select(static member => member.Load?.TotalBytes ?? 0).Where(static bytes => bytes > 0)
         .DefaultIfEmpty(long.MaxValue).Min();
 
+    // The index of erasure-coded objects must survive as many failures as their fragments.
+    private static int ReplicasFor(Keyspace keyspace) =>
+        Math.Clamp((2 * keyspace.Erasure.Parity) + 1, Replicas, MaxReplicas);
+
     private void JudgeMembers()
     {
         long disk = SmallestDisk(_members);
+        int members = Math.Max(_members.Length, facts.StandbyMembers.Count());
         Keyspace[] everywhere =
         [
             .. _map.Keyspaces.All.Prepend(Catalog.DefaultKeyspace)
                 .Where(one => !one.DataRole.IsRedundant)
                 .Where(one => _map.Table.Find(one.PlacedShards.FirstOrDefault()) is { Copies: 0 })
+                .Where(one => ReplicasFor(one) < members && ReplicasFor(one) <= _members.Length)
                 .OrderByDescending(one => one.Shards.Sum(BytesOf)),
         ];
-        if (_members.Length > Replicas && everywhere.Length > 0)
+        if (everywhere.Length > 0)
         {
             bool isUrgent = _members.Length > MaxReplicas
                 || everywhere.SelectMany(static one => one.Shards).Sum(BytesOf) >= disk / DiskParts;
             string names = VerdictDraft.List(everywhere.Select(static one => one.Name));
-            IEnumerable<string> commands =
-                everywhere.Take(MaxNamed).Select(static one => $"quorate keyspace update {one.Name} --replicas 3");
+            IEnumerable<string> commands = everywhere.Take(MaxNamed)
+                .Select(static one => $"quorate keyspace update {one.Name} --replicas {ReplicasFor(one)}");
+            string holders = $"{members} {(members > _members.Length ? "standby " : "")}members";
             Add(
-                isUrgent,
-                $"each of the {_members.Length} members stores all of {names}, so more members add no capacity",
-                ("to keep 3 replicas, of which one can fail", string.Join(" && ", commands)));
-            return;
+                isUrgent, $"each of the {holders} stores all of {names}, so more members add no capacity",
+                ("to keep fewer replicas, of which a minority can fail", string.Join(" && ", commands)));
+            if (members == _members.Length) { return; }
         }
 
         long shared = _map.Table.All

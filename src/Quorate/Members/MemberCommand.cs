@@ -171,10 +171,10 @@ internal static class MemberCommand
         var (endpoints, timeout) = (Common.ClusterEndpoints(), Common.Timeout());
         var verb = new Verb(
             "move-leader",
-            "Transfer leadership to a member. The endpoints must include the current leader. Exit code 3 if there is "
-            + "no such voting member.",
+            "Transfer leadership to a member. Without --keyspace, the endpoints must include the current leader. Exit "
+            + "code 3 if there is no such voting member.",
             "quorate member move-leader b --endpoints http://10.0.0.1:2379,http://10.0.0.2:2379",
-            "quorate member move-leader n2 --keyspace redis --endpoints 2379,22379,32379")
+            "quorate member move-leader n2 --keyspace redis")
         {
             member, keyspace, endpoints, timeout,
         };
@@ -184,20 +184,47 @@ internal static class MemberCommand
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
             using RpcClient client = Common.Client(parsed, endpoints);
             FrontDoors.Etcd.Protos.Member to = await MemberCalls.FindAsync(client, parsed.GetValue(member)!, wait, cancellationToken);
-            foreach (Uri endpoint in Common.EndpointUris(parsed, endpoints))
-            {
-                using RpcClient one = access.Connect(endpoint);
-                StatusResponse status = await VerbCalls.CallAsync(one, Rpcs.Status, new StatusRequest(), wait, isWrite: false, cancellationToken);
+            Uri? leader = await FindLeaderAsync(Common.EndpointUris(parsed, endpoints), cluster: null);
 
-                // A member without a replica has no Raft index, and reports the leader of the cluster.
-                if (status.Leader != status.Header.MemberId || status.RaftIndex == 0) { continue; }
-                await VerbCalls.CallAsync(one, Rpcs.MoveLeader, new MoveLeaderRequest { TargetID = to.ID }, wait, isWrite: true, cancellationToken);
-                string scope = access.Keyspace is { } name ? $" of the first shard of {name}" : "";
-                parsed.InvocationConfiguration.Output.WriteLine($"member {Table.Hex(to.ID)} is the leader{scope}");
-                return (int)ExitCode.Ok;
+            // Without a name, the advertised URLs could serve another keyspace than the endpoints do.
+            if (leader is null && access.Keyspace is not null)
+            {
+                MemberListResponse list = await MemberCalls.ListAsync(client, wait, cancellationToken);
+                IEnumerable<Uri> advertised = list.Members.Where(static one => one.ClientURLs.Count > 0)
+                    .Select(HealthCommand.EndpointOf).Where(static url => url.IsAbsoluteUri);
+                leader = await FindLeaderAsync(advertised, list.Header.ClusterId);
             }
 
-            throw new CliException(ExitCode.Precondition, "no leader endpoint given; give all members with --endpoints");
+            using RpcClient leading = access.Connect(leader ?? throw new CliException(
+                ExitCode.Precondition, "no leader endpoint given; give all members with --endpoints"));
+            var request = new MoveLeaderRequest { TargetID = to.ID };
+            await VerbCalls.CallAsync(leading, Rpcs.MoveLeader, request, wait, isWrite: true, cancellationToken);
+            string scope = access.Keyspace is { } name ? $" of the first shard of {name}" : "";
+            parsed.InvocationConfiguration.Output.WriteLine($"member {Table.Hex(to.ID)} is the leader{scope}");
+            return (int)ExitCode.Ok;
+
+            async Task<Uri?> FindLeaderAsync(IEnumerable<Uri> urls, ulong? cluster)
+            {
+                foreach (Uri url in urls)
+                {
+                    using RpcClient one = access.Connect(url);
+                    try
+                    {
+                        StatusResponse status = await VerbCalls.CallAsync(
+                            one, Rpcs.Status, new StatusRequest(), wait, isWrite: false, cancellationToken);
+
+                        // A member without a replica has no Raft index, and reports the leader of the cluster.
+                        bool leads = status.Leader == status.Header.MemberId && status.RaftIndex > 0;
+                        if (leads && (cluster is null || cluster == status.Header.ClusterId)) { return url; }
+                    }
+                    catch (CliException) when (cluster is not null)
+                    {
+                        // The operator has not named this member, so it may be down.
+                    }
+                }
+
+                return null;
+            }
         });
         return verb;
     }

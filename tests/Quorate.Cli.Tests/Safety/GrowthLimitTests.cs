@@ -50,6 +50,34 @@ public sealed class GrowthLimitTests
         });
 
     [Fact]
+    public void The_named_factor_keeps_the_tolerance_of_an_erasure_code()
+    {
+        Assert.Equal(
+            "quorate keyspace update s3 --replicas 5", Assert.Single(Limits(6, 0, new Used("s3", Parity: 2))).Command);
+        Assert.Empty(Limits(7, 0, new Used("s3", Parity: 3)));
+    }
+
+    [Fact]
+    public void Standby_members_that_add_no_capacity_are_named()
+    {
+        Assert.Matches(
+            "each of the 4 standby members .* --replicas 3",
+            Assert.Single(Judge(3, 0, standbys: 4, [new("redis")])).Text);
+        Assert.Empty(Judge(3, 0, standbys: 3, [new("redis")]));
+        Assert.Empty(Judge(1, 0, standbys: 4, [new("redis")]));
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task The_named_transfer_works_at_a_member_that_does_not_lead()
+    {
+        await using var cluster = new KindCluster([Kind], "a", "b");
+        await cluster.CreateAsync();
+        await Eventually.HoldsAsync(
+            () => cluster.RunAsync("member move-leader b --keyspace redis", "member move-leader a --keyspace redis"));
+    }
+
+    [Fact]
     public void Too_few_members_and_too_few_shards_are_named()
     {
         Assert.Matches("add members", Assert.Single(Limits(3, 0, new("etcd", 4), new("s3", 4), new("amqp", 4))).Text);
@@ -111,10 +139,13 @@ public sealed class GrowthLimitTests
             .Where(static one => (string?)one!["check"] == "growth");
     }
 
-    private static IEnumerable<SafetyFinding> Limits(int members, int replicas, params Used[] keyspaces)
+    private static IEnumerable<SafetyFinding> Limits(int members, int replicas, params Used[] keyspaces) =>
+        Judge(members, replicas, standbys: 0, keyspaces);
+
+    private static IEnumerable<SafetyFinding> Judge(int members, int replicas, int standbys, Used[] keyspaces)
     {
         Catalog kinds = DoorTable.Kinds.Catalog;
-        ulong[] ids = [.. Enumerable.Range(1, members).Select(static id => (ulong)id)];
+        ulong[] ids = [.. Enumerable.Range(1, members + standbys).Select(static id => (ulong)id)];
         ImmutableArray<Placement> on =
         [
             .. from id in ids.Take(replicas == 0 ? members : replicas)
@@ -124,7 +155,10 @@ public sealed class GrowthLimitTests
         foreach (Used used in keyspaces)
         {
             table = table.With(new(ShardOf(used), on, new(1), on, new(1)) { Copies = replicas });
-            list = list.With(new(used.Kind, ShardOf(used), kinds.Find(used.Kind)!.Id, [], 0));
+            list = list.With(new(used.Kind, ShardOf(used), kinds.Find(used.Kind)!.Id, [], 0)
+            {
+                Erasure = used.Parity == 0 ? default : new(4, used.Parity),
+            });
         }
 
         var map = new PlacementReport(table, [.. ids.Select(FactsOf)]) { Keyspaces = list };
@@ -135,13 +169,14 @@ public sealed class GrowthLimitTests
         HeldShard Held(Used used, ulong id) =>
             new(ShardOf(used), used.Gib << 30, used.Leader == id) { RecentRate = used.Rate << 20 };
 
-        NodeFacts FactsOf(ulong id) => new(new(new(id), "", 1))
+        NodeFacts FactsOf(ulong id) => new(
+            new MemberTraits(new(id), "", 1) { Standby = id > (ulong)members ? StandbyRole.Standby : StandbyRole.None })
         {
-            IsVoter = true,
+            IsVoter = id <= (ulong)members,
             Load = new(20L << 30, 8L << 30, 0, [.. keyspaces.Select(used => Held(used, id))]),
         };
     }
 
     // A keyspace with the name of its kind. The rate is in MiB per second.
-    private sealed record Used(string Kind, long Gib = 0, long Rate = 0, ulong Leader = 1);
+    private sealed record Used(string Kind, long Gib = 0, long Rate = 0, ulong Leader = 1, int Parity = 0);
 }

@@ -89,7 +89,7 @@ public sealed class ClusterViewTests
             ["warn: a disk fills up"]),
         ["a limit of growth"] = (
             Judged(new([new(SafetyCheck.Growth, SafetyLevel.Ok, "members add no capacity")], 1, [])), Healthy,
-            ["warn: members add no capacity"]),
+            ["info: members add no capacity"]),
         ["no verdict yet"] = (
             Judged(SafetyVerdict.Unknown),
             "warn: 3 of 3 members up, every shard has a leader, but it is not known yet whether the data is safe", []),

@@ -150,7 +150,8 @@ internal static class ClusterWords
             // The items above and the summary cover the members.
             if (check is "" or "members") { continue; }
             string page = check is "standby" or "space" ? "nodes" : "keyspaces";
-            Add($"safety-{check}-{i}", level == SafetyLevel.Critical ? "bad" : "warn", text, page);
+            string mark = level switch { SafetyLevel.Critical => "bad", SafetyLevel.Ok => "info", _ => "warn" };
+            Add($"safety-{check}-{i}", mark, text, page);
         }
 
         return items;

@@ -22,8 +22,8 @@ export function Overview({ state }) {
   return html`
     <h1 class="unseen">Overview</h1>
     <div class="tiles">${nodesOf(state).map((node) => html`<${Node} key=${node.name} node=${node} groups=${groups} hasLab=${state.lab} />`)}</div>
-    ${attention.length > 0 && html`<section class="card"><h2>Needs attention</h2><ul class="attention">${attention.map(([id, one]) => html`
-      <li key=${id}><${Level} of=${one.level} /> ${one.text}${one.page && html` <a href=${`#/${one.page}`}>Details</a>`}</li>`)}</ul></section>`}
+    <${Findings} title="Needs attention" items=${attention.filter(([, one]) => one.level !== "info")} />
+    <${Findings} title="Notes" items=${attention.filter(([, one]) => one.level === "info")} />
     ${state.rates && html`<section class="card charts" aria-label="Recent requests">
       <${Chart} title="Requests per second" lines=${[{ of: requests, colour: "blue" }]} format=${count} />
       ${slowest.values.some((value) => value !== null) && html`<${Chart} title="Latency (p99)" lines=${[{ of: slowest, colour: "green" }]} format=${span} />`}
@@ -35,6 +35,14 @@ export function Overview({ state }) {
     </section>
     ${state.lab && html`<a class="invitation" href=${link("lab")}><${Icon} of="lab" /><span><b>Inject faults in the lab.</b>${" "}
       Kill, isolate, pause or slow down members, and check that clients still get correct results.</span></a>`}`;
+}
+
+function Findings({ title, items }) {
+  if (items.length === 0) return null;
+  return html`<section class="card"><h2>${title}</h2><ul class="attention">${items.map(([id, one]) => html`
+    <li key=${id}>
+      <${Level} of=${one.level} /> ${one.text}${one.page && html` <a href=${`#/${one.page}`}>Details</a>`}
+    </li>`)}</ul></section>`;
 }
 
 // The first keyspace is the one that every cluster has: who leads it stands out.
