@@ -8,6 +8,7 @@ using Quorate.Kafka.Machine.Retention;
 using Quorate.Kafka.Machine.Shards;
 using Quorate.Kafka.Machine.Topics;
 using Quorate.Kafka.Machine.Transactions;
+using Quorate.StateMachines.Common;
 using Xunit;
 
 namespace Quorate.Kafka.Tests.Machine;
@@ -93,6 +94,39 @@ public sealed class ConversionTests
             EndTransaction.Write(to, "id", turn.Producer, turn.Epoch, turn.Turn, commits: true);
             EndTransaction.RequireOneShard(to);
         })).Errors[0];
+    }
+
+    [Fact]
+    public void A_stopped_conversion_frees_its_copy_after_ten_minutes()
+    {
+        Fill(batches: 40);
+        string[] before = PartitionRows(First, slotted: false);
+        for (int step = 0; step < 2; step++)
+        {
+            First.ConvertRows();
+            First.Clock += 599_999;
+            First.Tick();
+            Assert.NotEqual(before, PartitionRows(First, slotted: false));
+        }
+
+        First.Restart();
+        First.Clock++;
+        First.Tick();
+        Assert.Equal(before, PartitionRows(First, slotted: false));
+        First.Append("t", 0, Large);
+        Assert.Equal(41, Convert().Read("t").Count);
+    }
+
+    [Fact]
+    public void Every_new_shard_knows_where_a_reset_has_cut_its_partitions()
+    {
+        Fill(batches: 2);
+        First.Do(static to => to.Raw(new ResetCommand(Id: 0, Seed: 1).Encode()));
+        First.Do(static to => to.Raw(new ResetCommand(Id: 1, Seed: 1).Encode()));
+        StreamsHarness child = Convert();
+        uint number = First.PartitionOf("t");
+        Assert.True(StreamReset.HasCutAt(child.Store, number, start: 2));
+        Assert.True(StreamReset.HasCutAt(_shards.Split(child, PartitionSlots.SlotOf(number)).Store, number, start: 2));
     }
 
     [Fact]

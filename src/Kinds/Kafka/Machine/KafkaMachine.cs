@@ -48,7 +48,7 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     public int ConvertedPercent => _state.IsUnsharded ? _state.Conversion.Percent : 100;
 
     /// <inheritdoc/>
-    protected override long? OwnDeadline => _state.Agenda.Next;
+    protected override long? OwnDeadline => Earlier(_state.Agenda.Next, _state.Conversion.Copy?.Deadline);
 
     /// <inheritdoc/>
     protected override Func<int, byte[]> OutcomesOfSlot => StreamRows.Outcomes;
@@ -150,6 +150,7 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     /// <inheritdoc/>
     protected override void ApplyOwnTimer(LogIndex index, long due, IStoreWriter store)
     {
+        _state.Conversion.Expire(store, due);
         _state.Begin(store, index, due, time: 0);
         _state.Access.BeNode();
         foreach ((byte kind, byte[] rest) in _state.Agenda.Take(store, due)) { StreamWorks.FindDue(kind)?.Invoke(rest, _state); }

@@ -22,6 +22,10 @@ public static class StreamReset
     public static bool HasCutAt(IStoreReader store, uint partition, long start) =>
         store.TryGet(CutRow(partition, start), out _);
 
+    /// <summary>Returns the rows with which the new shard of a split answers <see cref="HasCutAt"/>.</summary>
+    internal static List<(byte[] Key, byte[] Value)> CutRows(IStoreReader store) =>
+        Baseline.Read(store, Baseline.Temporary([]));
+
     internal static byte[][] Definitions() =>
         [[.. StreamRows.Topics], [.. StreamRows.Acls], [.. StreamRows.BrokerSettings], StreamRows.GroupSettings("")];
 
@@ -63,7 +67,9 @@ public static class StreamReset
         DropTimers(store, kept);
     }
 
-    private static byte[] CutRow(uint partition, long start) => Baseline.Temporary(StreamRows.Batch(partition, start));
+    // The row must stay valid when a conversion renumbers the partition.
+    private static byte[] CutRow(uint partition, long start) =>
+        Baseline.Temporary(StreamRows.Batch(PartitionSlots.Slotted(partition), start));
 
     // A group that is forming has not chosen a protocol yet.
     private static IEnumerable<string> TopicsOf(GroupMember member) =>

@@ -8,6 +8,8 @@ namespace Quorate.Kafka.Machine.Shards;
 /// <summary>Moves the partitions of an unsharded keyspace into slots, one at a time. See Shards.md.</summary>
 internal sealed class Conversion
 {
+    private const long MaxPauseMilliseconds = 10 * 60 * 1000;
+
     private ConversionState? _stored;
 
     /// <summary>True from the first step on.</summary>
@@ -45,9 +47,13 @@ internal sealed class Conversion
     /// <summary>Discards the copy if it belongs to a topic that is being deleted.</summary>
     public void Forget(IStoreWriter store, Topic topic)
     {
-        if (_stored?.Topic != topic.Name) { return; }
-        CompleteRestore(store);
-        Open(store);
+        if (_stored?.Topic == topic.Name) { DiscardCopy(store); }
+    }
+
+    /// <summary>Discards the copy of a stopped conversion, which would double its partition for ever.</summary>
+    public void Expire(IStoreWriter store, long clock)
+    {
+        if (Copy?.Deadline <= clock) { DiscardCopy(store); }
     }
 
     /// <summary>Copies about this many rows, and switches the partitions that are complete.</summary>
@@ -80,6 +86,12 @@ internal sealed class Conversion
         return rows.SeekFirst() ? Topic.Read(StreamRows.TopicIn(rows.Key), rows.Value) : null;
     }
 
+    private void DiscardCopy(IStoreWriter store)
+    {
+        CompleteRestore(store);
+        Open(store);
+    }
+
     // Returns true if all its partitions are in slots.
     private bool MoveTopic(StreamState state, Topic topic, List<uint> moved, ref int budget)
     {
@@ -104,7 +116,7 @@ internal sealed class Conversion
     private bool TryCopy(StreamState state, uint number, ref int budget)
     {
         PartitionCopy copy = Copy ?? new(number, Partition.Read(state.Store, number).Extent.Next);
-        copy = copy.Advance(state.Store, ref budget);
+        copy = copy.Advance(state.Store, ref budget) with { Deadline = state.Clock + MaxPauseMilliseconds };
         bool isDone = copy.IsComplete && Reservation.Find(state.Store, number) is null;
         _stored = _stored! with { Copy = isDone ? null : copy };
         return isDone;

@@ -26,6 +26,7 @@ internal static class FirstSplit
             .. ShardSlots.Split(default, SlotRange.LowestSplit, store),
             .. ShardSlots.RowsWith(store, StreamRows.Topics),
             .. TimersOfPartitions(store),
+            .. StreamReset.CutRows(store),
         ];
     }
 

@@ -8,7 +8,8 @@ namespace Quorate.Kafka.Machine.Shards;
 /// <param name="End">Its end offset when the copy began. All later rows are mirrored, so the copy ends there.</param>
 /// <param name="Kind">The position in <see cref="StreamRows.PartitionKinds"/> of the rows that are next.</param>
 /// <param name="Next">The offset or the producer id of the next row.</param>
-internal sealed record PartitionCopy(uint Number, long End, int Kind = 0, long Next = 0)
+/// <param name="Deadline">The shard's clock at which it is discarded, unless another step comes first.</param>
+internal sealed record PartitionCopy(uint Number, long End, int Kind = 0, long Next = 0, long Deadline = 0)
 {
     /// <summary>The size that counts as much as one more row.</summary>
     private const int BytesPerRow = 1024;
@@ -21,7 +22,7 @@ internal sealed record PartitionCopy(uint Number, long End, int Kind = 0, long N
 
     /// <summary>Reads it.</summary>
     public static PartitionCopy Read(ref ByteReader from) =>
-        new(from.U32(), from.VarInt(), from.Count(StreamRows.PartitionKinds.Length), from.VarInt());
+        new(from.U32(), from.VarInt(), from.Count(StreamRows.PartitionKinds.Length), from.VarInt(), from.VarInt());
 
     /// <summary>Writes it.</summary>
     public void Write(ByteWriter to)
@@ -30,6 +31,7 @@ internal sealed record PartitionCopy(uint Number, long End, int Kind = 0, long N
         to.VarInt(End);
         to.VarUInt((ulong)Kind);
         to.VarInt(Next);
+        to.VarInt(Deadline);
     }
 
     /// <summary>Copies rows until the budget is used up, and returns how far it has come.</summary>

@@ -64,6 +64,7 @@ public sealed class ShardSlots : ISlotLayout
             .. RowsWith(store, StreamRows.ResyncedAt),
             .. RowsWith(store, StreamRows.Topics),
             .. RowsWith(store, StreamRows.Agenda),
+            .. StreamReset.CutRows(store),
         ];
     }
 
