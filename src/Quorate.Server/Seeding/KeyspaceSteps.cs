@@ -42,24 +42,33 @@ internal static class KeyspaceSteps
             Create = link => link.CallAsync(
                 Rpcs.KeyspaceCreate,
                 new() { Name = name, Kind = kind, Groups = shards, Copies = replicas, QuotaBytes = quota }),
-            Update = link => link.CallAsync(Rpcs.KeyspaceUpdate, new() { Name = name, QuotaBytes = quota }),
+            Update = UpdateAsync,
         };
+
+        async Task UpdateAsync(SeedLink link)
+        {
+            if (replicas > 0) { await link.CallAsync(Rpcs.KeyspaceCopies, new() { Name = name, Copies = replicas }); }
+            if (entry["quota"] is null) { return; }
+            await link.CallAsync(Rpcs.KeyspaceUpdate, new() { Name = name, QuotaBytes = quota });
+        }
 
         async Task<SeedState> InspectAsync(SeedLink link)
         {
             KeyspaceListResponse list = await link.CallAsync(Rpcs.KeyspaceList, new() { Name = name });
-            if (list.Keyspaces.FirstOrDefault(one => one.Name == name) is not { } found)
+            KeyspaceInfo? found = list.Keyspaces.FirstOrDefault(one => one.Name == name);
+            if (replicas > 1 && replicas != found?.Copies
+                && (await link.CallAsync(Rpcs.MemberList, new())).Members.Count < replicas)
             {
-                return replicas > 1 && (await link.CallAsync(Rpcs.MemberList, new())).Members.Count < replicas
-                    ? throw new SeedException($"{replicas} replicas need as many members")
-                    : SeedState.Missing;
+                throw new SeedException($"{replicas} replicas need as many members");
             }
 
+            if (found is null) { return SeedState.Missing; }
+            bool dropsReplicas = found.Copies == 0 || found.Copies > replicas;
             bool hasSplit = found.Groups > shards; // A keyspace grows, and its shards are never merged.
             string copies = found.Copies == 0 ? "all" : $"{found.Copies}";
             return SeedState.Same.Compare("kind", found.Kind, kind, isFixed: true)
                 .Compare("shards", $"{Math.Max(1, found.Groups)}", shards == 0 || hasSplit ? null : $"{shards}", true)
-                .Compare("replicas", copies, entry["replicas"]?.Text, isFixed: true)
+                .Compare("replicas", copies, entry["replicas"]?.Text, mayDelete: dropsReplicas)
                 .Compare("quota", $"{found.QuotaBytes}", entry["quota"] is null ? null : $"{quota}");
         }
     }

@@ -156,6 +156,25 @@ public sealed class SeedTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_keyspace_that_has_grown_is_reset_and_loses_replicas_only_then()
+    {
+        await File.WriteAllTextAsync(_file, "keyspaces: [{name: r, kind: redis, shards: 1, replicas: 1}]", Stop);
+        string[] names = ["a", "b", "c"];
+        await Task.WhenAll(names.Select(name => Start(
+            name, _servers.Founders(names), (SettingKeys.Seed, _file), (SettingKeys.AllowReset, "true")).ReadyAsync()));
+        await RunAsync("keyspace update r --shards 2 --replicas 3");
+        string refusal = await RunAsync($"apply {_file}", ExitCode.Precondition);
+        Assert.Contains("replicas is 3 in the cluster and 1 in the file", refusal, StringComparison.Ordinal);
+        await RunAsync("reset");
+        Assert.Matches(@"\nr .* redis +- +2 +1 ", await RunAsync("keyspace list"));
+
+        await RunAsync("keyspace update r --quota-bytes 1GiB");
+        Edit(("replicas: 1", "replicas: 3"));
+        await ApplyAsync();
+        Assert.Matches(@"\nr .* 1 GiB .* redis +- +2 +3 ", await RunAsync("keyspace list"));
+    }
+
+    [Fact]
     public async Task The_root_of_the_cluster_does_not_pass_for_the_root_of_a_keyspace()
     {
         await Start("a").ReadyAsync();
