@@ -46,7 +46,7 @@ public sealed class KeyspaceOptionTests
         ("update", "--changes on", ["\"changes\":true", "\"changes\":true", "refused"]),
         ("update", "--changes off --keyspace-user a:b", ["refused", "refused", "refused"]),
         ("update", "--shards 2", ["refused", "refused", "\"groups\":2"]),
-        ("update", "--shards 2 --changes off", ["refused", "\"groups\":2", "refused"]),
+        ("update", "--shards 2 --changes off", ["refused", "\"groups\":2", "\"groups\":2"]),
     ];
 
     [Fact]

@@ -58,6 +58,9 @@ internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
             ?? await records.CatchUp(call).ConfigureAwait(false)
             ?? await ObjectionAsync(request, call).ConfigureAwait(false);
         if (error is not null) { return error; }
+
+        // This comes last, so that nobody deletes a change topic for a growth that is then refused.
+        if (_node.Keyspaces.Told.Contains(request.Name)) { return RpcErrors.GrowthWithChanges; }
         var grow = new KvCommand.KeyspaceGrow(request.Name, request.Shards);
         return await records.Propose(grow, call).ConfigureAwait(false);
     }
@@ -79,11 +82,6 @@ internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
         MachineKind kind = served.Kinds.Find(keyspace.Machine)!;
         if (kind.Slots is not { } layout) { return RpcErrors.OneGroup(kind, served.Kinds); }
         if (keyspace.DataRole.IsRedundant) { return Refusal("a keyspace with sites cannot be sharded"); }
-        if (_node.Keyspaces.Told.Contains(keyspace.Name))
-        {
-            return Refusal("a sharded keyspace cannot have a change topic; to give it up, add --changes off");
-        }
-
         await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false);
         if (_node.Level < FeatureLevel.FifthRelease)
         {

@@ -342,6 +342,13 @@ internal static class RpcErrors
             "a sharded keyspace cannot have a change topic, because changes are not ordered across its shards; for "
             + "change data capture, create a keyspace without --shards");
 
+    /// <summary>Nothing but its change topic keeps a keyspace from getting more shards.</summary>
+    public static readonly RpcError GrowthWithChanges =
+        Of(
+            GrpcStatus.FailedPrecondition,
+            "the number of shards was not changed: a sharded keyspace cannot have a change topic; to give it up, add "
+            + "--changes off");
+
     public static RpcError NoLimitYet(string keyspace) => new(
         GrpcStatus.Unavailable,
         $"the keyspace {keyspace} was created, but its memory limit was not set; set it with CONFIG SET maxmemory "

@@ -319,7 +319,7 @@ internal static class KeyspaceCommand
                     client, Rpcs.KeyspaceSites, quorums, wait, isWrite: true, cancellationToken);
             }
 
-            if (told is not null)
+            if (told is not null && count is null)
             {
                 var request = new KeyspaceChangesRequest { Name = updated, On = told == "on" };
                 if (request.On && updated != KeyspaceRules.DefaultName)
@@ -338,7 +338,7 @@ internal static class KeyspaceCommand
 
             // The other settings may make the growth possible, and the growth makes automatic splits possible.
             KeyspaceGrowth? growth = count is null ? null : new(client, updated, wait);
-            if (growth is not null) { response = await growth.BeginAsync(given, cancellationToken); }
+            if (growth is not null) { response = await growth.BeginAsync(given, told == "off", cancellationToken); }
             if (splitting is not null)
             {
                 var change = new KeyspaceAutoSplitRequest { Name = updated, AutoSplit = splitting };

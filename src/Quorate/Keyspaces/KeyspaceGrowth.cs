@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Rpc;
 
 namespace Quorate.Keyspaces;
 
@@ -23,12 +24,26 @@ internal sealed class KeyspaceGrowth(RpcClient client, string name, TimeSpan wai
             + (keyspace.Groups == 0 ? $", {keyspace.ConvertedPercent}% converted" : "")
             + (keyspace.GrowthObstacle is "" ? "" : $", waiting: {TerminalText.Clean(keyspace.GrowthObstacle)}");
 
-    /// <summary>Asks for a number of shards; null chooses it.</summary>
-    public async Task<KeyspaceResponse> BeginAsync(int? shards, CancellationToken stop)
+    /// <summary>Asks for a number of shards.</summary>
+    /// <param name="shards">The number; null chooses it.</param>
+    /// <param name="endsChanges">True to delete the keyspace's change topic, if nothing else is in the way.</param>
+    /// <param name="stop">Stops waiting.</param>
+    public async Task<KeyspaceResponse> BeginAsync(int? shards, bool endsChanges, CancellationToken stop)
     {
         _wanted = shards
             ?? Math.Max(await GroupCount.ChooseAsync(client, wait, stop), (await FindAsync(stop))?.Parts.Count ?? 0);
-        return await VerbCalls.CallAsync(
+        try
+        {
+            return await AskAsync();
+        }
+        catch (CliException e) when (endsChanges && e.InnerException?.Message == RpcErrors.GrowthWithChanges.Message)
+        {
+            await VerbCalls.CallAsync(
+                client, Rpcs.KeyspaceChanges, new() { Name = name, On = false }, wait, isWrite: true, stop);
+            return await AskAsync();
+        }
+
+        Task<KeyspaceResponse> AskAsync() => VerbCalls.CallAsync(
             client, Rpcs.KeyspaceGrow, new() { Name = name, Shards = _wanted }, wait, isWrite: true, stop);
     }
 

@@ -106,6 +106,13 @@ public sealed class KindSplitTests
         await IsRefusedAsync("three --shards 1025", "from 1 to 1024");
         await IsRefusedAsync("cache --shards 2", "a cache cannot be split");
         await IsRefusedAsync("one --shards 2", "--changes off");
+        foreach (string name in (string[])["default", "cache"])
+        {
+            await cluster.RunAsync($"keyspace update {name} --changes on");
+            await IsRefusedAsync($"{name} --shards 2 --changes off", "cannot be");
+            Assert.Contains(name, cluster.NodeOf("a").Keyspaces.Told.AsEnumerable());
+        }
+
         await cluster.RunAsync("keyspace update one --shards 2 --changes off --auto-split off");
         Assert.True(cluster.NodeOf("a").Keyspaces.Find("one") is { Groups.Length: 2, AutoSplit.IsOn: false });
         await cluster.NodeOf("a").CallAsync(static core => core.Level = FeatureLevel.FifthRelease - 1);
