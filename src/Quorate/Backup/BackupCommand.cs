@@ -62,7 +62,7 @@ internal static class BackupCommand
         var verb = new Verb(
             "backup",
             "Back up a running cluster, or one of its keyspaces. With --all, each backup restores the whole cluster, "
-            + "and copies only what has changed. Without it, the first backup of the keyspace is full, and later ones "
+            + "and writes only what has changed. Without it, the first backup of the keyspace is full, and later ones "
             + "are incremental. "
             + "Existing backups are never changed. If a run is interrupted, run it again.",
             "quorate backup --all --to ./backups", "quorate backup --to ./backups-default --every 10m",
