@@ -79,6 +79,23 @@ public sealed class ClusterBackupTests : IDisposable
     }
 
     [Fact]
+    public async Task A_backup_that_retention_deletes_during_a_verification_is_not_damaged()
+    {
+        CancellationToken stop = TestContext.Current.CancellationToken;
+        await WriteAsync(new Source());
+        await WriteAsync(new Source());
+        using var store = new DirectoryBackupStore(Place);
+        IReadOnlyList<StoredBackup> listed = await BackupShelf.ListAsync(store, stop);
+        foreach ((StoredBackup backup, ExitCode code) in listed.Zip([ExitCode.Ok, ExitCode.Precondition]))
+        {
+            await BackupShelf.DeleteAsync(store, backup, stop);
+            Assert.True(await ClusterBackupListing.ListAsync(store, listed, asJson: false, TextWriter.Null, stop));
+            Assert.Equal(
+                code, await ClusterBackupListing.VerifyAsync(store, listed, TextWriter.Null, TextWriter.Null, stop));
+        }
+    }
+
+    [Fact]
     public async Task Any_damage_is_reported_and_nothing_is_restored()
     {
         BackupManifest backup = await WriteAsync(new Source());

@@ -35,6 +35,9 @@ internal sealed class PackSet(IBackupStore store, string id, string keyspace, ul
     /// <summary>True if a pack of the earlier backup was missing or damaged.</summary>
     public bool HasFoundDamage { get; private set; }
 
+    /// <summary>True if no pack was taken over, because the store would not keep it as long as this backup.</summary>
+    public bool OutlivesPacks { get; private set; }
+
     /// <summary>Returns a pack that the backup may use, or null.</summary>
     public Pack? Find(int number) => _packs.GetValueOrDefault(number);
 
@@ -68,6 +71,8 @@ internal sealed class PackSet(IBackupStore store, string id, string keyspace, ul
             }
             else { HasFoundDamage = true; }
         }
+
+        if (_packs.Count > 0) { await ProlongAsync(stop); }
     }
 
     /// <summary>Adds a row to the current pack.</summary>
@@ -130,6 +135,20 @@ internal sealed class PackSet(IBackupStore store, string id, string keyspace, ul
 
     private static IEnumerable<string> NamesOf(Pack pack, string folder) =>
         pack.Files.Select(file => $"{folder}/{file}");
+
+    private async Task ProlongAsync(CancellationToken stop)
+    {
+        Pack[] packs = [.. _packs.Values.OrderBy(static pack => pack.Number)];
+        OutlivesPacks = !await store.TryProlongAsync(
+            [.. packs.SelectMany(pack => NamesOf(pack, Folder))], PackList.NameOf(id, keyspace), stop);
+        if (OutlivesPacks) { _packs.Clear(); }
+        else if (store.IsDirectory)
+        {
+            // The files may have new dates now.
+            Dictionary<string, StoredFile> files = await ListAsync(stop);
+            foreach (Pack pack in packs) { _packs[pack.Number] = pack with { Stamp = StampOf(pack, files) ?? 0 }; }
+        }
+    }
 
     private async Task<Dictionary<string, StoredFile>> ListAsync(CancellationToken stop)
     {

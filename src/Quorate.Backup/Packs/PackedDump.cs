@@ -36,7 +36,7 @@ internal sealed class PackedDump : IDisposable
             PackedKeyspace.ReadAsync(store, id, name, sha256, stop).GetAwaiter().GetResult(), progress, stop);
         try
         {
-            return new(dump, dump.Read, BackupShelf.PathOf(store, BackupShelf.DumpOf(id, name)));
+            return new(dump, dump.Read, BackupShelf.PathOf(store, BackupShelf.MapOf(id, name)));
         }
         catch
         {

@@ -1,4 +1,5 @@
 using System.Text;
+using Quorate.Cli;
 using Quorate.Core;
 using Quorate.Node.Encryption;
 
@@ -25,6 +26,13 @@ internal sealed record PackedKeyspace(IBackupStore Store, string Id, string Name
     /// <inheritdoc cref="DumpFile.Open(string, bool, BackupKeys)"/>
     public static DumpFile OpenFile(string path, bool skipHash = false, BackupKeys? keys = null)
     {
+        if (!File.Exists(path) && Path.ChangeExtension(path, BackupShelf.MapSuffix) is var map && File.Exists(map))
+        {
+            throw new CliException(
+                ExitCode.Precondition,
+                $"There is no file {path}, because its backup is incremental. Use {map}, or take backups with --full.");
+        }
+
         if (!File.Exists(path) || !IsMap(path, keys ?? BackupKeys.None)) { return DumpFile.Open(path, skipHash, keys); }
         string full = File.ResolveLinkTarget(Path.GetFullPath(path), returnFinalTarget: true)?.FullName ?? path;
         DirectoryInfo folder = new FileInfo(full).Directory!;

@@ -34,6 +34,9 @@ internal sealed class RowCopy(IRowSource source, IBackupStore store, Cancellatio
     /// <inheritdoc cref="PackSet.HasFoundDamage"/>
     public bool HasFoundDamage { get; private set; }
 
+    /// <inheritdoc cref="PackSet.OutlivesPacks"/>
+    public bool OutlivesPacks { get; private set; }
+
     /// <summary>Reads the headers. Returns false if the keyspace is so small that a dump costs less.</summary>
     public async Task<bool> BeginAsync()
     {
@@ -63,9 +66,9 @@ internal sealed class RowCopy(IRowSource source, IBackupStore store, Cancellatio
         var packs = new PackSet(store, id, keyspace, generation);
         await packs.BeginAsync(earlier, stop);
         BackupFile? written = null;
-        await store.WriteAsync(BackupShelf.DumpOf(id, keyspace), WriteMapAsync, stop);
+        await store.WriteAsync(BackupShelf.MapOf(id, keyspace), WriteMapAsync, stop);
         await packs.EndAsync(stop);
-        HasFoundDamage = packs.HasFoundDamage;
+        (HasFoundDamage, OutlivesPacks) = (packs.HasFoundDamage, packs.OutlivesPacks);
         Begin(CompareStep.End);
         for (int shard = 0; shard < Headers.Count; shard++) { await AskAsync(shard); }
         return (written!, new(packs.Bytes, packs.CopiedBytes));

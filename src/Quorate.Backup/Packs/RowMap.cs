@@ -95,7 +95,7 @@ internal sealed class RowMapReader : IDisposable
     public static async Task<RowMapReader> OpenAsync(PackedKeyspace keyspace, CancellationToken stop)
     {
         var map = new RowMapReader(await FrameReader.OpenAsync(
-            keyspace.Store, BackupShelf.DumpOf(keyspace.Id, keyspace.Name), RowMapWriter.Label, keyspace.Sha256, stop));
+            keyspace.Store, BackupShelf.MapOf(keyspace.Id, keyspace.Name), RowMapWriter.Label, keyspace.Sha256, stop));
         try
         {
             await map.FillAsync(stop);

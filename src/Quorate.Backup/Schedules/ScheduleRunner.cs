@@ -129,6 +129,11 @@ internal sealed class ScheduleRunner(
             LogSeverity.Info, "backup-finished", new("backup", id), new("location", location.ToString()),
             new("keyspaces", manifest.Keyspaces.Length), new("bytes", manifest.Bytes),
             new("copied", manifest.CopiedBytes));
+        foreach (string note in manifest.Notes.Skip(manifest.Together ? 0 : 1))
+        {
+            log.Write(LogSeverity.Warning, "backup-note", new("backup", id), new("message", Summary(note)));
+        }
+
         if (state.Obsolete.IsEmpty) { return true; }
         (ImmutableArray<string> gone, string problem) = await PruneAsync(location, state.Obsolete, proof: id, stop);
         await ReportAsync(new ScheduleStep.Pruned(id, gone, problem), stop);

@@ -15,6 +15,9 @@ internal sealed record StoredBackup(string Id, DateTime Started, bool IsComplete
 /// <summary>Names, lists and deletes the cluster backups of a store.</summary>
 internal static class BackupShelf
 {
+    /// <summary>Ends the name of every map of rows.</summary>
+    public const string MapSuffix = ".rowmap";
+
     private const string TimeFormat = "yyyyMMdd'T'HHmmss'Z-'";
     private const int TimeLength = 17;
 
@@ -63,6 +66,9 @@ internal static class BackupShelf
 
     /// <summary>The name of a keyspace's dump.</summary>
     public static string DumpOf(string id, string keyspace) => $"{id}/keyspace-{keyspace}.dump";
+
+    /// <summary>The name of a keyspace's map, which a backup with packs has instead of a dump.</summary>
+    public static string MapOf(string id, string keyspace) => $"{id}/keyspace-{keyspace}{MapSuffix}";
 
     /// <summary>A file of a store, for messages.</summary>
     public static string PathOf(IBackupStore store, string name) => $"{store.Place.TrimEnd('/')}/{name}";

@@ -61,6 +61,10 @@ internal sealed class EncryptedBackupStore(IBackupStore store, BackupKeys keys) 
         stop);
 
     /// <inheritdoc/>
+    public Task<bool> TryProlongAsync(IReadOnlyList<string> files, string newFile, CancellationToken stop) =>
+        store.TryProlongAsync(files, newFile, stop);
+
+    /// <inheritdoc/>
     public Task DeleteAsync(string name, CancellationToken stop) => store.DeleteAsync(name, stop);
 
     /// <inheritdoc/>

@@ -253,13 +253,20 @@ internal sealed class ClusterBackup
         PackedKeyspace? earlier = usesEarlier ? await _earlier!.FindRowsAsync(name, stop) : null;
         ulong generation = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
         _generations.Add(generation);
-        _files.AddRange([PackList.NameOf(_id, name), BackupShelf.DumpOf(_id, name)]);
+        _files.AddRange([PackList.NameOf(_id, name), BackupShelf.MapOf(_id, name)]);
         (BackupFile map, BackupChunks rows) = await copy.WriteAsync(_id, name, generation, earlier);
         if (copy.HasFoundDamage)
         {
             _notes.Add(
                 $"Some files of keyspace {name} in backup {earlier!.Id} were missing or unusable, so their rows were "
                 + "copied again. Check the earlier backups with 'quorate backup verify'.");
+        }
+
+        if (copy.OutlivesPacks)
+        {
+            _notes.Add(
+                $"Keyspace {name} was copied in full, because the storage may expire, archive or unlock its shared "
+                + "files before this backup.");
         }
 
         if (copy.Chunks.Count > 0)

@@ -34,7 +34,7 @@ internal sealed class SimBackupPlace(SimBackupStore store, int segmentWeight)
         _newest[keyspace] = await PackedKeyspace.ReadAsync(store, id, keyspace, sha256, default).ConfigureAwait(false);
         if (earlier is not null)
         {
-            store.Files.Remove(BackupShelf.DumpOf(earlier.Id, keyspace));
+            store.Files.Remove(BackupShelf.MapOf(earlier.Id, keyspace));
             store.Files.Remove(PackList.NameOf(earlier.Id, keyspace));
             await ChunkPruning.RunAsync(store, default).ConfigureAwait(false);
         }

@@ -10,6 +10,9 @@ internal sealed class SimBackupStore : IBackupStore
     /// <summary>The files, by name.</summary>
     public SortedDictionary<string, (byte[] Content, DateTime Modified)> Files { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The files that a lifecycle rule will delete before the others.</summary>
+    public List<string> Expiring { get; } = [];
+
     /// <summary>Runs before each request.</summary>
     public Action? BeforeRequest { get; set; }
 
@@ -56,6 +59,10 @@ internal sealed class SimBackupStore : IBackupStore
         Files[name] = (content.ToArray(), DateTime.UnixEpoch.AddSeconds(++_clock));
         WrittenBytes += content.Length;
     }
+
+    /// <inheritdoc/>
+    public Task<bool> TryProlongAsync(IReadOnlyList<string> files, string newFile, CancellationToken stop) =>
+        Task.FromResult(!Expiring.Contains(files[0]));
 
     /// <inheritdoc/>
     public Task DeleteAsync(string name, CancellationToken stop)

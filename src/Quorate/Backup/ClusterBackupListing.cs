@@ -72,6 +72,7 @@ internal static class ClusterBackupListing
             }
             catch (CorruptFileException)
             {
+                if (await WasDeletedAsync(store, stored, stop)) { continue; }
                 (isGood, state) = (false, "damaged");
             }
             catch (BackupKeyException e)
@@ -103,7 +104,7 @@ internal static class ClusterBackupListing
     {
         using var progress = new ProgressLine(error);
         var pool = new ChunkPool(store);
-        (bool isGood, bool lacksKey) = (true, false);
+        (bool isGood, bool lacksKey, bool hasSkipped, bool hasVerified) = (true, false, false, false);
         foreach (StoredBackup stored in backups)
         {
             BackupManifest? backup;
@@ -122,6 +123,14 @@ internal static class ClusterBackupListing
             }
 
             progress.Clear();
+            if (damage.Count > 0 && await WasDeletedAsync(store, stored, stop))
+            {
+                output.WriteLine($"{stored.Id} was deleted meanwhile");
+                hasSkipped = true;
+                continue;
+            }
+
+            hasVerified |= stored.IsComplete;
             foreach (string defect in damage) { output.WriteLine($"{stored.Id} damaged: {defect}"); }
             if (damage.Count == 0) { output.WriteLine($"{stored.Id} {(stored.IsComplete ? "good" : "incomplete")}"); }
             foreach (string line in backup is null ? [] : Remarks(backup)) { error.WriteLine($"  {line}"); }
@@ -133,8 +142,14 @@ internal static class ClusterBackupListing
             isGood &= damage.Count == 0;
         }
 
-        return !isGood ? ExitCode.Integrity : lacksKey ? ExitCode.Precondition : ExitCode.Ok;
+        return !isGood ? ExitCode.Integrity
+            : lacksKey || (hasSkipped && !hasVerified) ? ExitCode.Precondition
+            : ExitCode.Ok;
     }
+
+    // A schedule's retention may run meanwhile. A backup that the operator has named was not listed, and has no files.
+    private static async Task<bool> WasDeletedAsync(IBackupStore store, StoredBackup backup, CancellationToken stop) =>
+        !backup.Files.IsEmpty && !(await store.ListAsync(stop)).Contains(BackupShelf.ManifestOf(backup.Id));
 
     // The manifests of earlier releases get the warning too.
     private static IEnumerable<string> Remarks(BackupManifest backup)

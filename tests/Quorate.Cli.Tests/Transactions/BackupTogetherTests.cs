@@ -158,7 +158,8 @@ public sealed class BackupTogetherTests
 
     private static async Task CheckAsync(KindSample[] kinds, string place)
     {
-        foreach (string file in Directory.GetFiles(place, "*.dump", SearchOption.AllDirectories))
+        foreach (string file in Directory.GetFiles(place, "*", SearchOption.AllDirectories)
+            .Where(static file => Path.GetExtension(file) is ".dump" or BackupShelf.MapSuffix))
         {
             using DumpFile dump = PackedKeyspace.OpenFile(file);
             while (dump.Dump.MoveNext())

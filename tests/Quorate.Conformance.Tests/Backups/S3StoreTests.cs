@@ -13,6 +13,33 @@ public sealed class S3StoreTests
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact]
+    public async Task A_file_is_shared_only_if_it_expires_no_earlier_than_a_new_one()
+    {
+        using RealMinio minio = await RealMinio.StartAsync();
+        using var store = new S3BackupStore(
+            new(RealMinio.ClientOf(minio.Endpoint), RealMinio.Bucket), new(RealMinio.Bucket, "q/"));
+        string[] names = ["soon", "late", "never"];
+        foreach (string name in names) { await store.WriteAsync(name, static _ => Task.CompletedTask, Stop); }
+        await minio.Client.PutLifecycleConfigurationAsync(
+            RealMinio.Bucket, new() { Rules = [Rule("soon", days: 6), Rule("late", days: 7)] }, Stop);
+        foreach ((int oldRank, string old) in names.Index())
+        {
+            foreach ((int newRank, string added) in names.Index())
+            {
+                Assert.Equal(oldRank >= newRank, await store.TryProlongAsync([old], added, Stop));
+            }
+        }
+
+        static LifecycleRule Rule(string name, int days) => new()
+        {
+            Id = name,
+            Status = "Enabled",
+            Filter = new() { LifecycleFilterPredicate = new LifecyclePrefixPredicate { Prefix = $"q/{name}" } },
+            Expiration = new() { Days = days },
+        };
+    }
+
+    [Fact]
     public async Task A_large_file_survives_broken_connections_and_a_failed_upload_leaves_nothing()
     {
         using RealMinio minio = await RealMinio.StartAsync();

@@ -129,7 +129,7 @@ public sealed class PackTests : IDisposable
     [Theory]
     [InlineData(".rows")]
     [InlineData(".hashes")]
-    [InlineData(".dump")]
+    [InlineData(".rowmap")]
     [InlineData(".packlist")]
     public async Task A_backup_does_not_depend_on_a_damaged_or_missing_file(string suffix)
     {
@@ -154,7 +154,7 @@ public sealed class PackTests : IDisposable
     {
         using var shard = new BackedUpShard(rows: 30, valueBytes: 600);
         BackupManifest backup = await BackUpAsync(shard, _bucket);
-        foreach (string name in (string[])[BackupShelf.DumpOf(backup.Id, Name), PackList.NameOf(backup.Id, Name)])
+        foreach (string name in (string[])[BackupShelf.MapOf(backup.Id, Name), PackList.NameOf(backup.Id, Name)])
         {
             byte[] content = _bucket.Files[name].Content;
             for (int at = 0; at < content.Length; content[at++] ^= 0x80)
@@ -199,13 +199,42 @@ public sealed class PackTests : IDisposable
         await DeleteOldestAsync(store);
         await DeleteOldestAsync(store);
         Assert.Empty(Directory.GetFileSystemEntries(store.Place));
-        (string map, string alone) = (Path.Combine(_path, BackupShelf.DumpOf("moved", Name)), Path.Combine(_path, "a"));
+        (string map, string alone) = (Path.Combine(_path, BackupShelf.MapOf("moved", Name)), Path.Combine(_path, "a"));
         using DumpFile file = PackedKeyspace.OpenFile(map);
         Assert.Null(shard.Pin().FindDifference(file.Dump, []));
+        Assert.Empty(Directory.GetFiles(_path, "*.dump", SearchOption.AllDirectories));
         File.Copy(map, alone);
         Assert.Contains(
             "--full", Assert.Throws<CorruptFileException>(() => PackedKeyspace.OpenFile(alone)).Message,
             StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Deleting_old_files_of_a_directory_does_not_break_a_new_backup()
+    {
+        using var shard = new BackedUpShard(rows: 100, valueBytes: 600);
+        using var store = new EncryptedBackupStore(new DirectoryBackupStore(_path), BackupKeys.None);
+        await BackUpAsync(shard, store);
+        Files().ForEach(static file => File.SetLastWriteTimeUtc(file, DateTime.UnixEpoch));
+        BackupManifest last = await BackUpAsync(shard, store);
+        Assert.Equal(0, CopiedBy(last));
+        Files().FindAll(static file => File.GetLastWriteTimeUtc(file) == DateTime.UnixEpoch).ForEach(File.Delete);
+        AssertRestores(shard, store, last);
+
+        List<string> Files() => [.. Directory.GetFiles(_path, "*", SearchOption.AllDirectories)];
+    }
+
+    [Fact]
+    public async Task A_backup_needs_no_pack_that_expires_before_it()
+    {
+        using var shard = new BackedUpShard(rows: 100, valueBytes: 600);
+        await BackUpAsync(shard, _bucket);
+        _bucket.Expiring.AddRange(_bucket.Files.Keys);
+        Assert.Single((await BackUpAsync(shard, _bucket)).Notes);
+        BackupManifest last = await BackUpAsync(shard, _bucket);
+        Assert.Equal(0, CopiedBy(last));
+        _bucket.Expiring.ForEach(name => _bucket.Files.Remove(name));
+        AssertRestores(shard, _bucket, last);
     }
 
     [Fact]

@@ -93,6 +93,28 @@ internal sealed class S3BackupStore(S3Bucket bucket, S3Folder location) : IBacku
     }
 
     /// <inheritdoc/>
+    /// <remarks>An object's age cannot be changed, but all objects of one day in UTC expire together.</remarks>
+    public async Task<bool> TryProlongAsync(IReadOnlyList<string> files, string newFile, CancellationToken stop)
+    {
+        (GetObjectMetadataResponse oldest, GetObjectMetadataResponse added) =
+            (await DescribeAsync(files[0]), await DescribeAsync(newFile));
+        return oldest.StorageClass?.Value is not ("GLACIER" or "DEEP_ARCHIVE")
+            && ExpiryOf(oldest) >= ExpiryOf(added) && LockOf(oldest) >= LockOf(added);
+
+        Task<GetObjectMetadataResponse> DescribeAsync(string name) => bucket.SendAsync(
+            $"read {Place}/{name}",
+            (s3, token) => s3.GetObjectMetadataAsync(bucket.Name, location.Prefix + name, token), stop);
+
+        static DateTime ExpiryOf(GetObjectMetadataResponse file) =>
+            DayOf(file.Expiration?.ExpiryDate) ?? DateTime.MaxValue;
+
+        static DateTime LockOf(GetObjectMetadataResponse file) =>
+            DayOf(file.ObjectLockRetainUntilDate) ?? DateTime.MinValue;
+
+        static DateTime? DayOf(DateTime? time) => time?.ToUniversalTime().Date;
+    }
+
+    /// <inheritdoc/>
     public async Task DeleteAsync(string name, CancellationToken stop)
     {
         try
