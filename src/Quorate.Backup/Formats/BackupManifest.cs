@@ -84,6 +84,10 @@ internal sealed record BackupManifest(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTime? Moment { get; init; }
 
+    /// <summary>True if later backups in its place may have packs. Releases up to 4 never set it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AllowsPacks { get; init; }
+
     /// <summary>The key with which all files of the backup are encrypted; null if they are not.</summary>
     internal MasterKey? Key { get; init; }
 

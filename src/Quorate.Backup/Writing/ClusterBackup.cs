@@ -11,6 +11,10 @@ internal sealed class ClusterBackup
     private const int MaxAttempts = 10;
     private const int MaxHeaderBytes = 1024;
 
+    private const string OldPlace =
+        "This backup is full, because an earlier release has used its place, and scripts may rely on independent "
+        + "files. For incremental backups, use a new place.";
+
     private readonly IBackupSource _source;
     private readonly IBackupStore _store;
     private readonly string _id;
@@ -103,6 +107,7 @@ internal sealed class ClusterBackup
         {
             Together = _source.IsOneMoment,
             Moment = moment,
+            AllowsPacks = await _earlier.AllowPacksAsync(stop),
             Key = _store.Keys.Current,
         };
 
@@ -234,7 +239,14 @@ internal sealed class ClusterBackup
             var copy = new RowCopy(source, _store, stop) { Report = report };
             try
             {
-                return await copy.BeginAsync() ? await CopyRowsAsync(cluster, keyspace, copy, isFirst, stop) : null;
+                if (!await copy.BeginAsync()) { break; }
+                if (await _earlier!.AllowPacksAsync(stop))
+                {
+                    return await CopyRowsAsync(cluster, keyspace, copy, isFirst, stop);
+                }
+
+                if (!_notes.Contains(OldPlace)) { _notes.Add(OldPlace); }
+                break;
             }
             catch (Exception e) when (e is InvalidDataException or NotSupportedException)
             {

@@ -11,12 +11,17 @@ internal sealed class EarlierBackups(IBackupStore store, ulong cluster)
     private readonly Dictionary<string, (string Id, KeyspaceBackup Keyspace)> _newest = [];
     private readonly Dictionary<string, (string Id, KeyspaceBackup Keyspace)> _packed = [];
     private Stack<string>? _unread;
+    private bool? _allowsPacks;
+
+    /// <summary>False if the place is from release 4, whose users may rely on independent files.</summary>
+    public async Task<bool> AllowPacksAsync(CancellationToken stop) =>
+        !await SearchAsync(() => _allowsPacks is not null, stop) || _allowsPacks == true;
 
     /// <summary>Returns the keyspace in the newest backup that has it in packs; null if there is none.</summary>
     /// <exception cref="InvalidDataException">Its list of packs cannot be read.</exception>
     public async Task<PackedKeyspace?> FindRowsAsync(string keyspace, CancellationToken stop)
     {
-        if (!await SearchAsync(_packed, keyspace, stop)) { return null; }
+        if (!await SearchAsync(() => _packed.ContainsKey(keyspace), stop)) { return null; }
         (string id, KeyspaceBackup found) = _packed[keyspace];
         try
         {
@@ -31,7 +36,7 @@ internal sealed class EarlierBackups(IBackupStore store, ulong cluster)
     /// <summary>When the last backup of a keyspace ended, by the store's clock; null if there is none.</summary>
     public async Task<DateTime?> FindEndAsync(string keyspace, CancellationToken stop)
     {
-        if (!await SearchAsync(_newest, keyspace, stop)) { return null; }
+        if (!await SearchAsync(() => _newest.ContainsKey(keyspace), stop)) { return null; }
         string id = _newest[keyspace].Id;
         await foreach (StoredFile file in store.ListAsync(id, stop))
         {
@@ -41,12 +46,11 @@ internal sealed class EarlierBackups(IBackupStore store, ulong cluster)
         return null;
     }
 
-    private async Task<bool> SearchAsync(
-        Dictionary<string, (string Id, KeyspaceBackup Keyspace)> found, string keyspace, CancellationToken stop)
+    private async Task<bool> SearchAsync(Func<bool> isFound, CancellationToken stop)
     {
         _unread ??= new((await BackupShelf.ListAsync(store, stop)).Where(static one => one.IsComplete)
             .Select(static one => one.Id).TakeLast(MaxManifests));
-        while (!found.ContainsKey(keyspace) && _unread.TryPop(out string? id))
+        while (!isFound() && _unread.TryPop(out string? id))
         {
             try
             {
@@ -58,11 +62,12 @@ internal sealed class EarlierBackups(IBackupStore store, ulong cluster)
             }
         }
 
-        return found.ContainsKey(keyspace);
+        return isFound();
     }
 
     private void Add(BackupManifest manifest)
     {
+        _allowsPacks ??= manifest.AllowsPacks;
         bool isOwn = manifest.Cluster == cluster.ToString("x16", CultureInfo.InvariantCulture);
         if (!isOwn || manifest.Key?.Id != store.Keys.Current?.Id) { return; }
         foreach (KeyspaceBackup keyspace in manifest.Keyspaces)

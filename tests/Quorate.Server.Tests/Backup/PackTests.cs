@@ -258,6 +258,22 @@ public sealed class PackTests : IDisposable
         Assert.All(_bucket.Files, static file => Assert.NotNull(BackupCipher.KeyIdIn(file.Value.Content, file.Key)));
     }
 
+    [Fact]
+    public async Task A_place_of_release_4_gets_dumps_even_after_its_old_backups_are_gone()
+    {
+        using var shard = new BackedUpShard(rows: 1, valueBytes: 600);
+        BackupManifest old = await BackUpAsync(shard, _bucket) with { AllowsPacks = false };
+        _bucket.Files[BackupShelf.ManifestOf(old.Id)] = (old.Encode(), default);
+        shard.Put(1, 60_000);
+        for (int round = 0; round < 2; round++)
+        {
+            BackupManifest next = await BackUpAsync(shard, _bucket);
+            Assert.Equal(BackupManifest.DumpFormat, next.Format);
+            Assert.Contains("use a new place", Assert.Single(next.Notes), StringComparison.Ordinal);
+            await DeleteOldestAsync(_bucket);
+        }
+    }
+
     // A pruning starts at each request of a backup in turn. It dies at each of its own requests in turn, and the
     // deletions that it has announced take effect after the backup.
     [Fact]
