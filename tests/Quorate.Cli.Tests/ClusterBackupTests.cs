@@ -164,7 +164,7 @@ public sealed class ClusterBackupTests : IDisposable
     [InlineData("2026-01-01 12:00:06Z", ExitCode.Ok, "as of revision 12")] // The list shows this time.
     [InlineData("2026-01-01T13:30+02:00", ExitCode.Ok, "20260101T110000Z-a, as of 2026-01-01 11:00:06Z.")]
     [InlineData("20260101T140030Z", ExitCode.Integrity, "20260101T130000Z-a")]
-    [InlineData("2026-01-01T14:01:00.5-00:00", ExitCode.Ok, "as of revision 14")]
+    [InlineData("2026-01-01T14:01:00.123456789-00:00", ExitCode.Ok, "as of revision 14")]
     [InlineData("2026-01-01T16:00Z", ExitCode.Precondition, "several clusters")]
     [InlineData("2026-01-01T11:00Z", ExitCode.Precondition, "Its oldest is 20260101T110000Z-a")]
     [InlineData("2026-01-01T12:30", ExitCode.Usage, "ambiguous")]

@@ -1,11 +1,12 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Text.RegularExpressions;
 using Quorate.Cli;
 
 namespace Quorate.Backup;
 
 /// <summary><c>restore --as-of TIME</c>.</summary>
-internal sealed class AsOfOption : Option<string?>
+internal sealed partial class AsOfOption : Option<string?>
 {
     private const string Examples = "2026-03-13T14:30:00Z or 2026-03-13T15:30+01:00";
 
@@ -38,6 +39,10 @@ internal sealed class AsOfOption : Option<string?>
     }
 
     private static DateTime? Parse(string text, string[] formats) => DateTimeOffset.TryParseExact(
-        text.Replace(' ', 'T').ToUpperInvariant(), formats, CultureInfo.InvariantCulture,
+        ExcessDigits().Replace(text, "").Replace(' ', 'T').ToUpperInvariant(), formats, CultureInfo.InvariantCulture,
         DateTimeStyles.AssumeUniversal, out DateTimeOffset time) ? time.UtcDateTime : null;
+
+    // Many logs have nanoseconds, but .NET reads only seven digits.
+    [GeneratedRegex(@"(?<=\.[0-9]{7})[0-9]+")]
+    private static partial Regex ExcessDigits();
 }
