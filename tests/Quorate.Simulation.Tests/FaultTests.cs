@@ -38,7 +38,8 @@ public sealed class FaultTests
     [Fact]
     public void Every_fault_occurs_in_some_scenario()
     {
-        int[] seeds = [.. Enumerable.Range(1, 60), .. Enumerable.Range(1_000_000, 60)]; // These have the newer faults.
+        int[] firsts = [1, 1_000_000, 100_000_000]; // The higher seeds have the newer faults.
+        int[] seeds = [.. firsts.SelectMany(static first => Enumerable.Range(first, 60))];
         SortedSet<string> used = [.. Scenarios.All.SelectMany(scenario => seeds
             .SelectMany(seed => scenario.Plan((ulong)seed).Faults.Select(fault => fault.Name)))];
         Assert.Empty(SimFault.Names.Except(used));

@@ -21,7 +21,7 @@ public abstract record SimFault
         nameof(QuorumLoss), nameof(SlowNodes), nameof(Transfers), nameof(VolumeMoves), nameof(ZoneOutages),
         nameof(AutomaticSplits), nameof(ForgedBatches), nameof(LoopStalls), nameof(RegionSwitches), nameof(Upgrade),
         nameof(CrashInTransactions), nameof(KeyspaceDeleted), nameof(QuotaReached), nameof(TransactionMessages),
-        nameof(Conversions),
+        nameof(Conversions), nameof(StandbyMoves),
         .. SimKinds.All.SelectMany(static kind => kind.Faults),
     ];
 

@@ -222,7 +222,9 @@ public sealed class AuditLogTests
     public void Secrets_and_data_in_requests_are_hidden()
     {
         string[] hidden =
-            ["chunk", "current_password", "data", "hashedPassword", "keyspace_token", "password", "payload"];
+        [
+            "chunk", "current_password", "data", "hashedPassword", "keyspace_token", "password", "payload", "question",
+        ];
         Assert.Equal(
             hidden,
             Requests().Where(static rpc => AuditedRpcs.Events.ContainsKey(rpc.Path))
