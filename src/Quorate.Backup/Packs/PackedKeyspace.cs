@@ -1,5 +1,4 @@
 using System.Text;
-using Quorate.Cli;
 using Quorate.Core;
 using Quorate.Node.Encryption;
 
@@ -22,17 +21,18 @@ internal sealed record PackedKeyspace(IBackupStore Store, string Id, string Name
         IBackupStore store, string id, string name, string? sha256, CancellationToken stop) =>
         new(store, id, name, sha256, await PackList.ReadAsync(store, PackList.NameOf(id, name), stop));
 
+    /// <summary>Returns the map that an incremental backup has in place of this dump, or else the same path.</summary>
+    public static string Locate(string path) =>
+        Path.GetExtension(path) == ".dump" && !File.Exists(path)
+        && Path.ChangeExtension(path, BackupShelf.MapSuffix) is var map && File.Exists(map)
+            ? map
+            : path;
+
     /// <summary>Opens a snapshot, or a map in the folder of its backup, which thus serves as a snapshot too.</summary>
     /// <inheritdoc cref="DumpFile.Open(string, bool, BackupKeys)"/>
     public static DumpFile OpenFile(string path, bool skipHash = false, BackupKeys? keys = null)
     {
-        if (!File.Exists(path) && Path.ChangeExtension(path, BackupShelf.MapSuffix) is var map && File.Exists(map))
-        {
-            throw new CliException(
-                ExitCode.Precondition,
-                $"There is no file {path}, because its backup is incremental. Use {map}, or take backups with --full.");
-        }
-
+        path = Locate(path);
         if (!File.Exists(path) || !IsMap(path, keys ?? BackupKeys.None)) { return DumpFile.Open(path, skipHash, keys); }
         string full = File.ResolveLinkTarget(Path.GetFullPath(path), returnFinalTarget: true)?.FullName ?? path;
         DirectoryInfo folder = new FileInfo(full).Directory!;

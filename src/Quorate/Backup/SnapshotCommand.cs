@@ -85,7 +85,7 @@ internal static class SnapshotCommand
         };
         verb.SetAction(parsed =>
         {
-            string file = parsed.GetValue(path)!;
+            string file = PackedKeyspace.Locate(parsed.GetValue(path)!);
             BackupKeys keys = keyOptions.Read(parsed);
             using DumpFile dump = PackedKeyspace.OpenFile(file, keys: keys);
             (DumpHeader header, ulong records) = dump.ReadToEnd(catalog: null);

@@ -203,6 +203,8 @@ public sealed class PackTests : IDisposable
         using DumpFile file = PackedKeyspace.OpenFile(map);
         Assert.Null(shard.Pin().FindDifference(file.Dump, []));
         Assert.Empty(Directory.GetFiles(_path, "*.dump", SearchOption.AllDirectories));
+        using DumpFile byDumpName = PackedKeyspace.OpenFile(Path.ChangeExtension(map, ".dump"));
+        Assert.Null(shard.Pin().FindDifference(byDumpName.Dump, []));
         File.Copy(map, alone);
         Assert.Contains(
             "--full", Assert.Throws<CorruptFileException>(() => PackedKeyspace.OpenFile(alone)).Message,
