@@ -80,6 +80,26 @@ public sealed class ConversionTests
         Assert.Equal(elements, Split().Do("LRANGE a 0 -1"));
     }
 
+    [Fact]
+    public void A_stopped_conversion_frees_its_half_copied_collection()
+    {
+        Push("a", 200);
+        int rows = DataRows(_redis);
+        for (int i = 0; i < 5; i++)
+        {
+            Step();
+            Pass(599_000, _redis);
+        }
+
+        Assert.True(DataRows(_redis) > rows + 20);
+        _redis.Restart();
+        Pass(1000, _redis);
+        Assert.Equal("+OK", _redis.Do($"LSET a 0 changed{Long}"));
+        Assert.Equal(rows, DataRows(_redis));
+        string elements = _redis.Do("LRANGE a 0 -1");
+        Assert.Equal(elements, Split().Do("LRANGE a 0 -1"));
+    }
+
     [Theory]
     [InlineData("XDEL a 1-1")]
     [InlineData("XTRIM a MAXLEN 40")]

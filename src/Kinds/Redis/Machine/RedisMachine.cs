@@ -45,8 +45,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     public int ConvertedPercent => Slots != default ? 100 : _head?.Conversion?.Percent ?? 0;
 
     /// <inheritdoc/>
-    protected override long? OwnDeadline =>
-        _head?.Conversion is { HasLateWork: true } ? 0 : Earlier(KeysDue, _subscribersDue);
+    protected override long? OwnDeadline => Earlier(_head?.Conversion?.Due, Earlier(KeysDue, _subscribersDue));
 
     /// <inheritdoc/>
     protected override DumpContent Dumps => RedisKind.Machine.Dumps;
@@ -274,7 +273,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         (data.Index, data.Level) = (index, _level);
         data.SetTime(due, _head.Origin is null ? 0 : due + _dateLead ?? 0);
         data.EndDue(Budgets.TimerRows);
-        if (_head.Conversion is { HasLateWork: true }) { new SlotMover(data, store).Move(); }
+        if (_head.Conversion?.Due <= due) { new SlotMover(data, store).ApplyTimer(); }
         data.WriteJournal(store);
         _due = data.NextDeadline;
     }

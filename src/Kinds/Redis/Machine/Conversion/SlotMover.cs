@@ -11,6 +11,7 @@ internal sealed class SlotMover(Dataset data, IStoreWriter store)
     private const byte Kind = (byte)'M';
     private const int UnitBytes = 1024; // A longer row counts as several.
     private const int CollectionUnits = 4; // For the lookups and deletions around a copy.
+    private const long MaxPauseMilliseconds = 10 * 60 * 1000;
 
     private readonly ByteWriter _row = new();
     private int _left = data.Budgets.MovedRows;
@@ -53,6 +54,13 @@ internal sealed class SlotMover(Dataset data, IStoreWriter store)
             store.Delete(MisplacedRow(rows));
             _left -= CollectionUnits + (owner.Length / UnitBytes);
         }
+    }
+
+    /// <summary>Moves a renamed collection, or discards the copy of a stopped conversion.</summary>
+    public void ApplyTimer()
+    {
+        if (State.HasLateWork) { Move(); }
+        else { EndCopy(unused: State.Target); }
     }
 
     private static byte[] MisplacedRow(ulong rows)
@@ -144,7 +152,7 @@ internal sealed class SlotMover(Dataset data, IStoreWriter store)
         // The effects of a draft name the collection by its number.
         if (!TryCopy(rows, target) || data.IsLocked(StoreRows.KeyIn(owner), isWrite: true))
         {
-            State = State with { Source = rows, Target = target };
+            State = State with { Source = rows, Target = target, Deadline = data.ShardClock + MaxPauseMilliseconds };
             return false;
         }
 
@@ -161,7 +169,7 @@ internal sealed class SlotMover(Dataset data, IStoreWriter store)
     {
         store.DeleteRange(RowFetch.StartOf(unused), RowFetch.EndOf(unused));
         if (State.Source != 0) { store.Delete(PositionRow); }
-        State = State with { Source = 0, Target = 0 };
+        State = State with { Source = 0, Target = 0, Deadline = 0 };
     }
 
     // Rows after the last one that their kind had at a pause were mirrored, so the copy never chases a writer.
