@@ -249,10 +249,50 @@ public sealed partial class SplitTests
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    [InlineData(false, false, 1)]
-    [InlineData(true, true, 1)]
-    public void A_takeover_keeps_all_keys_at_every_step_of_missed_splits(
-        bool parentSnapshot, bool mapSnapshot, int shards = 2)
+    public void A_takeover_keeps_all_keys_at_every_step_of_missed_splits(bool parentSnapshot, bool mapSnapshot) =>
+        TakeOverAtEveryStep(parentSnapshot, mapSnapshot, shards: 2);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_takeover_keeps_all_keys_at_every_step_of_a_missed_conversion(bool needsSnapshots) =>
+        TakeOverAtEveryStep(needsSnapshots, needsSnapshots, shards: 1);
+
+    [Fact]
+    public void No_standby_member_ends_a_split_before_the_holder_of_the_new_shard_has_data()
+    {
+        using var cluster = SimCluster.Start(seed: 1, new SimOptions
+        {
+            Nodes = 1,
+            Spares = 2,
+            HasStandby = true,
+            SpreadsStandby = true,
+            ClusterGroup = true,
+            PlacesCopies = true,
+            Layout = [new("served-1", RedisKind.Machine) { Shards = 2, Replicas = 1 }],
+        });
+        cluster.RunUntil(static c => c.Nodes[0].Core?.Map.Placements is not null, Within);
+        cluster.AddStandby(Within);
+        cluster.CreateLayout(Within);
+        cluster.RunUntil(
+            static c => c.ReplicasAgree() && c.Nodes[1..].All(static node => node.Core!.StandbyLag < Within), Within);
+        ShardId parent = KeyspaceOf(cluster)!.Shards.Last();
+        SimNode holder = cluster.Nodes[1..].Single(node => node.Core!.Shows(parent));
+        NodeCore other = cluster.Nodes[1..].Single(node => node != holder).Core!;
+
+        cluster.Network.Cut(0, holder.Index, isCut: true);
+        Change(cluster, new KvCommand.ShardSplit(parent.Value, 0), static now => !now.Splits.IsEmpty);
+        cluster.RunUntil(static c => KeyspaceOf(c) is { Splitting: null }, Within);
+        long end = cluster.Now + 1_000_000;
+        cluster.RunUntil(c => c.Now >= end, Within);
+        Assert.Equal(SplitStage.Begun, other.Keyspaces.Find(Parent)!.Splitting?.Stage);
+
+        cluster.Network.MendCuts();
+        cluster.RunUntil(_ => other.Keyspaces.Find(Parent)!.Splitting is null, Within);
+        Assert.True(holder.Core!.Shows(KeyspaceOf(cluster)!.Splits[0].Child.Shard));
+    }
+
+    private static void TakeOverAtEveryStep(bool parentSnapshot, bool mapSnapshot, int shards)
     {
         TimeSpan within = TimeSpan.FromSeconds(60);
         (bool hasCaughtUp, bool hasRebuilt) = (false, false);

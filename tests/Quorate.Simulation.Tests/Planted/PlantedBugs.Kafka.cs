@@ -90,6 +90,13 @@ internal static partial class PlantedBugs
                 "Door.ConvertedDoorTests.A_member_with_an_old_map_acknowledges_nothing_that_the_new_shard_lacks",
                 "the first shard's leader sends the markers a moment later"),
         },
+        new("kafka-conversion-admits-a-commit-without-an-order", 0, "EndTransaction.Apply",
+            "needsOneShard && !state.IsUnsharded", "false")
+        {
+            Test = InKafkaTest(
+                "Machine.ConversionTests.A_commit_that_relies_on_one_shard_is_refused_after_the_split",
+                "the first region must be lost just after a commit through a member with an old map"),
+        },
     ];
 
     private static ImmutableArray<PlantedBug> InKafkaGroups =>

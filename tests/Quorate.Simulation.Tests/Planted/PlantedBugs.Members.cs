@@ -24,8 +24,7 @@ internal static partial class PlantedBugs
         new("spread-standby-asks-no-other-member", 0, "StandbyGate.Shows",
             "return Awaited is null;", "Awaited = null; return true;")
         {
-            Scenario = "standby",
-            From = 100_000_000,
+            Test = OfTakeover("A_step_on_one_of_three_standby_replicas_is_not_relied_on"),
         },
         new("spread-standby-relies-on-one-witness", 0, "RegionQuestions.Count",
             "sent.Witnesses.Count < needed", "sent.Witnesses.Count < Math.Min(1, needed)")
@@ -68,11 +67,7 @@ internal static partial class PlantedBugs
             Test = OfTakeover("A_takeover_is_refused_if_a_dropped_standby_replica_was_ahead_of_its_successor"),
         },
         new("spread-standby-awaits-only-local-chunks", 0, "StandbyIndex.FindArrivedAsync",
-            "=> HasArrived(i)", "=> HasArrived(i) || keeper is null")
-        {
-            Scenario = "standby",
-            From = 100_000_000,
-        },
+            "=> HasArrived(i)", "=> HasArrived(i) || keeper is null") { Scenario = "standby" },
     ];
 
     private static OtherTest OfTakeover(string method) => new(

@@ -53,8 +53,31 @@ internal static partial class PlantedBugs
         new("growth-of-a-cache-never-ends", 0, "GrowthReconciler.NextStep",
             "return GrowthStep.Abandon;", "return null;") { Test = Growth("The_growth_of_a_cache_is_abandoned") },
         new("growth-is-not-repeated-after-a-takeover", 0, "ReplicaSplits.Advance", "ConvertRows();", "")
-        { Test = Growth("A_takeover_keeps_all_keys_at_every_step_of_missed_splits") },
+        { Test = Growth("A_takeover_keeps_all_keys_at_every_step_of_a_missed_conversion") },
+        new("growth-lets-a-standby-member-take-a-trimmed-snapshot", 0, "StandbyGate.AdmitsSnapshot",
+            " or { HasOneShard: true }", "")
+        { Test = Growth("A_takeover_keeps_all_keys_at_every_step_of_a_missed_conversion") },
+        new("spread-standby-ends-a-split-without-the-new-shard", 0, "StandbyGate.Lacks",
+            "_remote.Covers(child) && !Shows(child, new(LogIndex.Zero))", "false")
+        { Test = Growth("No_standby_member_ends_a_split_before_the_holder_of_the_new_shard_has_data") },
+        new("conversion-commits-a-transaction-id-twice", 0, "TransactionDriver.RunAttemptsAsync",
+            "isConverted && outcome.Status == TransactionStatus.Displaced", "isConverted") { Test = ConvertedIds },
+        new("conversion-refuses-a-claimed-transaction-id", 0, "TransactionDriver.TryClaim",
+            "Id = ~id.Id", "Id = id.Id") { Test = ConvertedIds },
+        new("conversion-lets-a-dump-miss-the-new-shards", 0, "GroupDump.Describe",
+            "if (hasChanged)", "if (hasChanged && group != default)")
+        {
+            Test = new(
+                CliTests,
+                "Quorate.Cli.Tests.Kinds.KindSplitTests.An_unsharded_keyspace_grows_while_its_connections_write",
+                "the first split must fall between a backup's list of shards and its pin"),
+        },
     ];
+
+    private static OtherTest ConvertedIds => new(
+        CliTests,
+        "Quorate.Cli.Tests.Transactions.TransactionIdTests.An_id_commits_once_although_its_keyspace_is_converted",
+        "the first split must fall between two requests with one id");
 
     private static OtherTest Growth(string method) => new(
         "Quorate.Simulation.Tests", $"Quorate.Simulation.Tests.SplitTests.{method}",

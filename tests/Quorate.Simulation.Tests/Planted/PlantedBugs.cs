@@ -5,6 +5,7 @@ namespace Quorate.Simulation.Tests.Planted;
 /// <summary>All planted bugs.</summary>
 internal static partial class PlantedBugs
 {
+    private const string CliTests = "Quorate.Cli.Tests";
     private const string DynamoDbTests = "Quorate.DynamoDb.Tests";
     private const string EngineTests = "Quorate.Engine.Tests";
     private const string EtcdTests = "Quorate.Etcd.Tests";
