@@ -145,6 +145,56 @@ public sealed partial class RecoveryTests
         int Holders(ShardId shard) => cluster.Nodes[3..].Count(node => node.Core!.Shows(shard));
     }
 
+    [Fact]
+    public void A_takeover_ends_although_a_survivor_has_never_heard_of_the_holder_that_it_waits_for()
+    {
+        using SimCluster cluster = Start(
+            new() { Spares = 2, HasStandby = true, SpreadsStandby = true, ClusterGroup = true, PlacesCopies = true });
+        cluster.Changed += cluster.Recovery!.Heard;
+        (SimNode stale, SimNode late) = (cluster.Nodes[3], cluster.Nodes[4]);
+        Join(stale);
+        ShardId coordinator = Create(cluster, "coordinator", 1);
+        ShardId participant = Create(cluster, "participant", 2);
+        Pass(cluster, seconds: 3);
+        cluster.Network.Cut(cluster.Nodes[1].Index, stale.Index, isCut: true);
+        CommitTransfer(cluster, coordinator, participant);
+        cluster.Network.Partition(new HashSet<int> { stale.Index });
+        Join(late);
+        foreach (ShardId shard in new[] { coordinator, participant })
+        {
+            cluster.AskUntil(
+                map => map.Wants(late.Id, shard), Within,
+                core => StandbyMoves.Add(core, core.Map.Placements!.Find(shard)!, late.Id));
+        }
+
+        Pass(cluster, seconds: 5);
+        SimNode[] survivors = Destroy(cluster, [.. cluster.Nodes[..3]]);
+        Assert.False(stale.Core!.Map.IsStandby(late.Id));
+        Recover(cluster, survivors);
+        Pass(cluster, seconds: 5);
+        Assert.All([coordinator, participant], shard => Assert.True(HasTransfer(cluster.LeaderOf(shard)!, shard)));
+
+        void Join(SimNode node)
+        {
+            var id = new ReplicaId(node.Id.Value);
+            var change = new MembershipChange([(MembershipStep.AddLearner, id)], JointTransition.Auto, default);
+            cluster.AskUntil(
+                map => map.Members.Any(member => member.Node == node.Id), Within,
+                core => core.ChangeMembership(ShardId.Cluster, change, [new(id, node.Id)]));
+            cluster.RunUntil(_ => node.Core!.Map.IsStandby(node.Id), Within);
+        }
+    }
+
+    private static void CommitTransfer(SimCluster cluster, ShardId coordinator, ShardId participant)
+    {
+        var prepare = new Prepare(Attempt, 1, coordinator, TransferPart);
+        LogIndex vote = Apply(cluster, cluster.Nodes[1], participant, prepare).PreparedIn;
+        var decide = new Decide(Attempt, 1, TransferPart) { Participants = [new(participant, vote)] };
+        Apply(cluster, cluster.Nodes[0], coordinator, decide);
+        Apply(cluster, cluster.Nodes[1], participant, new Settle([new(Attempt, vote)]));
+        Pass(cluster, seconds: 1);
+    }
+
     private static void AssertRefused(SimNode[] survivors, string reason)
     {
         var shown = RecoveryPlan.Make(Surveys(survivors));
@@ -203,15 +253,7 @@ public sealed partial class RecoveryTests
             return target;
         }
 
-        public void Transfer()
-        {
-            var prepare = new Prepare(Attempt, 1, Coordinator, TransferPart);
-            LogIndex vote = Apply(Cluster, Cluster.Nodes[1], Participant, prepare).PreparedIn;
-            var decide = new Decide(Attempt, 1, TransferPart) { Participants = [new(Participant, vote)] };
-            Apply(Cluster, Cluster.Nodes[0], Coordinator, decide);
-            Apply(Cluster, Cluster.Nodes[1], Participant, new Settle([new(Attempt, vote)]));
-            Pass(Cluster, seconds: 1);
-        }
+        public void Transfer() => CommitTransfer(Cluster, Coordinator, Participant);
 
         public SimNode[] Lose(params SimNode[] standbys) => Destroy(Cluster, [.. Cluster.Nodes[..3], .. standbys]);
 

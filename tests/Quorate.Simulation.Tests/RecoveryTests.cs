@@ -127,6 +127,31 @@ public sealed partial class RecoveryTests
         cluster.RunUntil(_ => standby.Core!.Survey().Standby == StandbyState.None, Within);
     }
 
+    [Fact]
+    public void A_member_that_is_promoted_while_it_waits_for_a_split_gets_the_new_shard()
+    {
+        using SimCluster cluster = StartWithStandby(standbys: 1);
+        SimNode standby = cluster.Nodes[3];
+        var create =
+            new KvCommand.KeyspaceCreate("split", 0) { Machine = RedisKind.Machine.Id, Groups = 3, Copies = 1 };
+        Ask(cluster, create, static core => core.Keyspaces.Find("split") is not null);
+        Pass(cluster, seconds: 3);
+        ShardId parent = standby.Core!.Keyspaces.Find("split")!.Groups
+            .Last(group => cluster.LeaderOf(group.Shard) != cluster.LeaderOf(ShardId.Cluster)).Shard;
+        ShardId child = standby.Core.Keyspaces.Next;
+        cluster.Network.Cut(cluster.LeaderOf(parent)!.Index, standby.Index, isCut: true);
+        Ask(
+            cluster, new KvCommand.ShardSplit(parent.Value, 0),
+            _ => standby.Core.Keyspaces.Find(child)?.SplitInto(child) is { Stage: SplitStage.Done });
+        Assert.Null(standby.Core.StatusOf(child));
+        cluster.LeaderOf(ShardId.Cluster)!.Do(core => core.Switch(standby.Id, static _ => { }));
+        cluster.RunUntil(_ => standby.Core.View.Standby == StandbyState.None, Within);
+        Pass(cluster, seconds: 1);
+        Assert.NotNull(standby.Core.StatusOf(child));
+        cluster.Network.MendCuts();
+        cluster.RunUntil(c => c.LeaderOf(child) == standby, Within);
+    }
+
     // Goal: the given-up members can leave before the old shard has rejected its split. That causes no objection.
     [Fact]
     public void A_takeover_that_starts_shards_empty_outlasts_the_unborn_shard_of_a_split()

@@ -83,6 +83,7 @@ internal static class Seeds
         ("upgrades", 87000046), // A draft and a shard without the choice of events both published an event.
         ("slots", 87000084), // The first entries after a suspension had the time from before it.
         ("queues", 87000197), // A consumer whose suspension had ended displaced its active successor.
+        ("standby", 100201008), // A promoted member never created the replica for whose half it had waited.
         ("groups", 100101023), // A simulated scanner never stopped, and failed every snapshot.
         ("notifications", 98001020), // The check took its hashes before the last commit record was gone.
     ];

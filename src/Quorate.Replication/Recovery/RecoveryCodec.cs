@@ -82,8 +82,13 @@ internal static class RecoveryCodec
         WriteList(writer, order.Reinstate, Write);
         Write(writer, order.Expel);
         if (order.Seals || !order.Rebuild.IsEmpty) { writer.Bool(order.Seals); }
-        if (!order.Rebuild.IsEmpty || order.RestsAt != 0) { WriteShards(writer, order.Rebuild); }
-        if (order.RestsAt != 0) { writer.U64(order.RestsAt); }
+        if (!order.Rebuild.IsEmpty || !order.Survivors.IsEmpty) { WriteShards(writer, order.Rebuild); }
+        if (!order.Survivors.IsEmpty)
+        {
+            writer.U64(order.RestsAt);
+            Write(writer, order.Survivors);
+        }
+
         return writer.ToArray();
     }
 
@@ -101,6 +106,7 @@ internal static class RecoveryCodec
             Seals = reader.Remaining > 0 && reader.Bool(),
             Rebuild = reader.Remaining > 0 ? ReadShards(ref reader) : [],
             RestsAt = reader.Remaining > 0 ? reader.U64() : 0,
+            Survivors = reader.Remaining > 0 ? ReadNodes(ref reader) : [],
         };
         return reader.AtEnd && !order.GiveUp.Contains(NodeId.None) && order.Elections.All(IsValid) ? order : null;
     }

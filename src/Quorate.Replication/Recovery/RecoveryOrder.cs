@@ -16,6 +16,9 @@ public sealed record RecoveryOrder(NodeId Member)
     /// <summary>If the region spreads its shards, the member seals only with this state, and never with 0.</summary>
     internal ulong RestsAt { get; init; }
 
+    /// <summary>If the region spreads its shards, the members that it asks for steps before it seals.</summary>
+    internal ImmutableArray<NodeId> Survivors { get; init; } = [];
+
     /// <summary>The new shards of splits that this standby member is to create from the old shards' halves.</summary>
     internal ImmutableArray<ShardId> Rebuild { get; init; } = [];
 

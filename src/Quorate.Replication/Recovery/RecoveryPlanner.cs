@@ -219,6 +219,7 @@ internal sealed class RecoveryPlanner
                 {
                     Seals = true,
                     RestsAt = isAtRest ? survey.Region!.RestsAt : 0,
+                    Survivors = survey.Region is null ? [] : plan.Survivors,
                 }),
         ];
         if (seals.Length > 0)

@@ -32,6 +32,9 @@ internal sealed class RegionQuestions(NodeCore node)
     private readonly Dictionary<FactQuestion, Sent> _sent = [];
     private readonly Dictionary<(NodeId From, FactQuestion Question), Received> _received = [];
 
+    /// <summary>The members that are asked in a takeover. This member's map may not list them all.</summary>
+    public IReadOnlyList<NodeId> Survivors { get; set; } = [];
+
     private long Timeout => (long)node.Config.Raft.ElectionTicks * node.Config.TickMilliseconds;
 
     /// <summary>Sends or repeats a question.</summary>
@@ -45,11 +48,10 @@ internal sealed class RegionQuestions(NodeCore node)
 
         // A map that waits may be too old to know the holders.
         StandbyLayout layout = node.Standby.Layout;
-        bool asksAll = node.View.IsSealing || asker == ShardId.Cluster;
-        foreach (NodeId member in asksAll ? layout.Members : layout.HoldersOf(question.Shard))
-        {
-            Send(member, QuestionStep.Asked, question, LogIndex.Zero);
-        }
+        IReadOnlyList<NodeId> members = node.View.IsSealing ? Survivors
+            : asker == ShardId.Cluster ? layout.Members
+            : layout.HoldersOf(question.Shard);
+        foreach (NodeId member in members) { Send(member, QuestionStep.Asked, question, LogIndex.Zero); }
     }
 
     /// <summary>The last entry as of which a replica did not show the fact.</summary>

@@ -135,8 +135,10 @@ internal sealed class StandbyWatch(NodeCore node)
 
     /// <summary>Drops all entries that are not applied, unless some can still be. It needs a control turn.</summary>
     /// <param name="restsAt">The <see cref="RegionSurvey.RestsAt"/> with which the whole region rests, or 0.</param>
-    public void Seal(ulong restsAt)
+    /// <param name="survivors">The members that take over.</param>
+    public void Seal(ulong restsAt, IReadOnlyList<NodeId> survivors)
     {
+        Questions.Survivors = survivors;
         if (_file.State is StandbyState.None or StandbyState.Sealed || _rewinding > 0 || !ListsGivenUp()) { return; }
         if (Spreads && !node.View.IsSealing) { node.Publish(node.View with { IsSealing = true }); }
         ulong own = RestsAt();
@@ -331,6 +333,9 @@ internal sealed class StandbyWatch(NodeCore node)
 
         if (file.State != StandbyState.Consistent) { (_shards, _verifying) = ([], default); }
         Adopt(file);
+
+        // A full member no longer waits for the half of a split, which the old shard may now trim at once.
+        if (file.State == StandbyState.None) { Array.ForEach(Shards, node.Reconciler.Note); }
         node.Report(default, "standby-state", $"state={file.State.ToString().ToLowerInvariant()}");
     }
 }

@@ -41,6 +41,15 @@ internal static partial class PlantedBugs
         {
             Test = OfTakeover("A_takeover_without_a_shard_is_refused"),
         },
+        new("promoted-member-forgets-a-new-shard", 0, "StandbyWatch.Record",
+            "Array.ForEach(Shards, node.Reconciler.Note);", "")
+        {
+            Test = OfTakeover("A_member_that_is_promoted_while_it_waits_for_a_split_gets_the_new_shard"),
+        },
+        new("spread-standby-asks-only-known-survivors", 0, "RegionQuestions.Ask", "? Survivors", "? layout.Members")
+        {
+            Test = OfTakeover("A_takeover_ends_although_a_survivor_has_never_heard_of_the_holder_that_it_waits_for"),
+        },
         new("spread-standby-seals-before-all-rest", 0, "StandbyWatch.Seal",
             " || (Spreads && own != restsAt)", "")
         {
