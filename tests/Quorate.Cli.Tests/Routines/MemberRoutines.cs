@@ -67,6 +67,7 @@ public sealed class MemberRoutines : Routine
     public async Task The_cluster_scales_out_and_in()
     {
         foreach (string member in Founders.Append("d")) { Machines.SettingsOf(member)["labels"] = "fast,large"; }
+        Terminal.Placeholders["update redis "] = "update redis-plain ";
         await BeginAsync(Founders);
         await Data.WhileWritingAsync(() =>
         {
