@@ -194,7 +194,11 @@ public sealed partial class SimCluster : ISimState
         ShardMap map = leader.Map;
         if (Options is { ClusterGroup: true, Level: >= FeatureLevel.Placements } && map.Placements is null) { return false; }
         if (map.Placements?.All.Any(static shard => !shard.Wanted.SequenceEqual(shard.Members)) == true) { return false; }
-        if (map.Keyspaces.All.Any(static one => one.Splitting is not null || one.WantedShards > 0)) { return false; }
+        if (map.Keyspaces.All.Any(static one => one.Splitting is not null || Conversions.MustGrow(one)))
+        {
+            return false;
+        }
+
         if (Options.PlacesCopies && (leader.Placements() is not { Plan: { Steps.IsEmpty: true, Leaders.IsEmpty: true } } || !HasVoters(leader.StatusOf(Keeper)!))) { return false; }
         if (Options.PlacesCopies && !LeaderInvariant.IsPlanFinal(this, leader.Placements()!)) { return false; }
         if (map.Placements is { SpreadsStandby: true } && !IsSpread(leader.Placements()!)) { return false; }

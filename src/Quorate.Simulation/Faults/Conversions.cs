@@ -16,6 +16,10 @@ public sealed record Conversions : SimFault
     /// <inheritdoc/>
     public override ImmutableArray<string> Rows => [];
 
+    /// <summary>True if the keyspace lacks shards, unless it rightly waits for a higher quota.</summary>
+    internal static bool MustGrow(Keyspace keyspace) =>
+        keyspace is { WantedShards: > 0, QuotaBytes: not QuotaReached.Bytes };
+
     internal override void Start(SimCluster cluster, Prng random, long end) =>
         Every(cluster, random, Interval, end, () =>
         {

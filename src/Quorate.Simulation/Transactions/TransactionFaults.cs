@@ -160,13 +160,16 @@ public sealed record TransactionMessages : SimFault
 /// <summary>A random keyspace reaches its quota and stays there. Its prepared parts must be settled anyway.</summary>
 public sealed record QuotaReached : SimFault
 {
+    /// <summary>The quota that it sets.</summary>
+    internal const long Bytes = 1;
+
     /// <inheritdoc/>
     public override ImmutableArray<string> Rows => [];
 
     internal override void Start(SimCluster cluster, Prng random, long end) =>
         cluster.After((end - cluster.Now) * random.Between(40, 90) / 100, () =>
         {
-            var update = new KvCommand.KeyspaceUpdate(cluster.Created.All.MinBy(_ => random.Next())!.Name, 1);
+            var update = new KvCommand.KeyspaceUpdate(cluster.Created.All.MinBy(_ => random.Next())!.Name, Bytes);
             cluster.LeaderOf(cluster.Keeper)?.Do(core => SimCluster.Propose(core, update, static _ => { }));
         });
 }
