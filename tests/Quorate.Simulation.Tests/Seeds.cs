@@ -85,6 +85,8 @@ internal static class Seeds
         ("queues", 87000197), // A consumer whose suspension had ended displaced its active successor.
         ("standby", 100201008), // A promoted member never created the replica for whose half it had waited.
         ("groups", 100101023), // A simulated scanner never stopped, and failed every snapshot.
+        ("standby", 100305012), // Two former voters kept the same fragment after a switch back.
+        ("transactions", 100305016), // The check awaited the growth of a keyspace at its quota.
         ("notifications", 98001020), // The check took its hashes before the last commit record was gone.
     ];
 

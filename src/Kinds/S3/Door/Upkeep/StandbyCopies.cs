@@ -125,7 +125,7 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
         for (TimeSpan end = _context.Now + UpkeepContext.Tick; _context.Now < end;)
         {
             if (TakeRows(status) is not { Count: > 0 } rows) { break; }
-            bool[] done = await Task.WhenAll(rows.Select(row => ObtainAsync(row, stop))).ConfigureAwait(false);
+            bool[] done = await Task.WhenAll(rows.Select(row => ObtainAsync(row, status, stop))).ConfigureAwait(false);
             foreach ((LedgerRow row, bool isDone) in rows.Zip(done))
             {
                 if (isDone)
@@ -166,8 +166,10 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
         && Holders.Count >= volume.Volume.Erasure.Data
         && _context.Node.Volumes.GateOf(volume.Index) is { IsWaiting: true };
 
-    private bool IsWanted(LedgerRow row, VolumeStatus status) =>
-        row.Set.FragmentOf(volume.Replica) is null && status.HealthOf(row.Set) != ChunkHealth.Lost;
+    // A former voter may have the same fragment as another one, if a switch has interrupted their repairs.
+    private bool IsWanted(LedgerRow row, VolumeStatus status) => row.Set.FragmentOf(volume.Replica) is { } listed
+        ? listed != Fragment && row.Set.IsComplete(status.Voters)
+        : status.HealthOf(row.Set) != ChunkHealth.Lost;
 
     private void Forget(ChunkId id)
     {
@@ -188,8 +190,16 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
         return rows;
     }
 
+    // The file is replaced only after the ledger has stopped listing it.
+    private async Task WithdrawAsync(ChunkId id, VolumeStatus status, CancellationToken stop)
+    {
+        List<LedgerRow>? rows = await volume.FindFreshAsync([id], stop).ConfigureAwait(false);
+        if (rows is not [{ Set: var set }] || !set.IsComplete(status.Voters)) { return; }
+        await volume.ProposeAsync(LedgerCommands.Lost(volume.Replica, [id]), stop).ConfigureAwait(false);
+    }
+
     // Returns true if the member has a file that it can keep, whatever the other standby members still fetch.
-    private async Task<bool> ObtainAsync(LedgerRow row, CancellationToken stop)
+    private async Task<bool> ObtainAsync(LedgerRow row, VolumeStatus status, CancellationToken stop)
     {
         ChunkCheck check = _doubtful.GetValueOrDefault(row.Id, ChunkCheck.Header);
         ChunkReport file = await volume.InspectAsync(row.Id, check).ConfigureAwait(false);
@@ -204,6 +214,12 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
             StandbyHolder self = all[Array.FindIndex(_members, one => one.Node == _context.Node.Node)];
             wanted = StandbyFragments.Choose(self, all, _fragments);
             if (wanted == held) { return StandbyFragments.IsSettled(all, _fragments); }
+        }
+
+        if (row.Set.FragmentOf(volume.Replica) is not null)
+        {
+            await WithdrawAsync(row.Id, status, stop).ConfigureAwait(false);
+            return false;
         }
 
         TimeSpan wait = _context.RepairRate.Book(
