@@ -14,9 +14,6 @@ internal sealed class LoopStatuses(ConcurrentDictionary<ShardId, ShardStatus> pu
     private volatile int _mostPressure;
     private int _waitTicks;
 
-    /// <summary>True if a status may have changed.</summary>
-    public bool MayHaveChanged { get; set; }
-
     /// <summary>True if the change must not wait for a tick, as that of a leader must not.</summary>
     public bool IsUrgent { get; set; }
 
@@ -26,12 +23,12 @@ internal sealed class LoopStatuses(ConcurrentDictionary<ShardId, ShardStatus> pu
     public void EndTurn(ShardLoop loop, int ticks)
     {
         _waitTicks = Math.Max(0, _waitTicks - ticks);
-        if (IsUrgent || (MayHaveChanged && ticks > 0 && _waitTicks == 0)) { Publish(loop); }
+        if (IsUrgent || (ticks > 0 && _waitTicks == 0)) { Publish(loop); }
     }
 
     public void Publish(ShardLoop loop)
     {
-        (MayHaveChanged, IsUrgent) = (false, false);
+        IsUrgent = false;
         loop.TakeStatuses(_news);
         foreach ((ShardId shard, ShardStatus? status) in _news)
         {

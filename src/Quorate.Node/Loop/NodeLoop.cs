@@ -236,7 +236,6 @@ internal sealed class NodeLoop : INodeHost
         try { hasMore = _loop.Flush(); }
         finally { BriefAnswers.EndTurn(); }
         _turns++;
-        _statuses.MayHaveChanged |= !items.IsEmpty || hasMore;
         _statuses.EndTurn(_loop, ticks);
         _isReadyToStop = _loop.IsReadyToStop;
         if (began is { } since) { _cpuTicks += (Libc.ThreadTime() - since).Ticks * TurnsPerSample; }
