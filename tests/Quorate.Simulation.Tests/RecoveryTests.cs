@@ -152,6 +152,29 @@ public sealed partial class RecoveryTests
         cluster.RunUntil(c => c.LeaderOf(child) == standby, Within);
     }
 
+    // A member applies its first entries before it records its role, so they have not passed the gate.
+    [Fact]
+    public void A_takeover_keeps_a_write_that_a_restarted_member_applied_before_it_stood_by()
+    {
+        using SimCluster cluster =
+            Start(new() { Spares = 1, HasStandby = true, ClusterGroup = true, PlacesCopies = true });
+        cluster.AddStandby(Within);
+        SimNode standby = cluster.Nodes[3];
+        cluster.RunUntil(_ => standby.Core!.StatusOf(ShardId.First)?.Applied > LogIndex.Zero, Within);
+        var put = new ByteWriter();
+        new KvCommand.Put(TransferKey, TransferKey).Encode(put);
+        cluster.ProposeAtLeader(ShardId.First, put.WrittenMemory);
+        cluster.RunUntil(_ => HasTransfer(standby, ShardId.First), Within);
+        Assert.Equal(StandbyState.None, standby.Core!.View.Standby);
+        AwaitConsistency(cluster);
+        SimNode[] survivors = Destroy(cluster, cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
+        standby.Crash(SimCrash.LoseUnsynced);
+        standby.Start();
+        Pass(cluster, seconds: 10);
+        Recover(cluster, survivors);
+        Assert.True(HasTransfer(standby, ShardId.First));
+    }
+
     // Goal: the given-up members can leave before the old shard has rejected its split. That causes no objection.
     [Fact]
     public void A_takeover_that_starts_shards_empty_outlasts_the_unborn_shard_of_a_split()

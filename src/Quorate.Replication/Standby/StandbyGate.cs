@@ -40,6 +40,10 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// <summary>The last applied entry that has not passed this gate, such as that of a snapshot.</summary>
     public LogIndex Ungated => replica.Applied > _gated.Last ? replica.Applied : _gated.Skipped;
 
+    /// <summary>True if a restart may not apply again what the replica applied before its gate was on.</summary>
+    public bool HasUnsavedCommit =>
+        IsOn && !replica.IsHalted && replica.Applied > LogIndex.Max(_saved, replica.Engine.Flushed.Index);
+
     /// <summary>What the next entry needs from other members, as of the last attempt to apply it.</summary>
     public FactQuestion? Awaited { get => committed.Count > 0 && IsOn ? field : null; private set; }
 
@@ -166,6 +170,12 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         Chunks?.Advance(replica.Applied);
         Chunks?.IsFull = IsFull && !LacksSpace;
         if (loop.Now % loop.Config.Raft.HeartbeatTicks == 0) { _remote.Repeat(); }
+        if (!_isSaving && HasUnsavedCommit)
+        {
+            Save(replica.Applied);
+            replica.MarkDirty();
+        }
+
         if (!IsClosed) { return; }
         bool isDue = IsOverdue && loop.Now % loop.Config.Raft.HeartbeatTicks == 0;
         foreach ((LogIndex index, MembershipChange change, _) in isDue ? raft.UnappliedChanges() : [])
@@ -245,20 +255,20 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     // A restart must apply at least as much again, because other shards may have relied on it.
     private bool IsSaved(in LogEntry entry)
     {
-        if (!_isSaving && Savable > _saved)
-        {
-            LogIndex commit = Savable;
-            _isSaving = true;
-            replica.Log.Open.Records.AddHardState(replica.Shard, new(raft.Term, raft.Vote, commit));
-            replica.Log.Open.Then(() =>
-            {
-                (_isSaving, _saved) = (false, LogIndex.Min(commit, _newest));
-                Reopen();
-            });
-        }
-
+        if (!_isSaving && Savable > _saved) { Save(Savable); }
         if (entry.Index > Chunks?.Limit && entry.Index > _wait.Through) { _wait = (_newest, loop.Milliseconds); }
         return entry.Index <= _saved;
+    }
+
+    private void Save(LogIndex commit)
+    {
+        _isSaving = true;
+        replica.Log.Open.Records.AddHardState(replica.Shard, new(raft.Term, raft.Vote, commit));
+        replica.Log.Open.Then(() =>
+        {
+            (_isSaving, _saved) = (false, LogIndex.Min(commit, _newest));
+            Reopen();
+        });
     }
 
     private bool Follows(in LogEntry entry)

@@ -289,6 +289,7 @@ internal sealed class StandbyWatch(NodeCore node)
         bool isSame = _verifying.Generations == consistent.Generations && !Replicas.Any(IsUnfit);
         _verifying = (consistent.Generations, isSame ? _verifying.Since ?? node.Milliseconds : null);
         if (!isSame) { _confirmed.Clear(); }
+        if (Gated.Any(static one => one.Gate.HasUnsavedCommit)) { return false; }
         bool hasNoNewFiles = Spreads && (Survey() == StandbyState.Consistent || Gated.All(IsVerified));
         if (hasNoNewFiles || shards.Count(HasCaughtUp) == shards.Length) { Record(consistent); }
         return _file == consistent;
