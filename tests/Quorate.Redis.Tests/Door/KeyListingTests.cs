@@ -16,21 +16,33 @@ public sealed class KeyListingTests
     private readonly SpreadNode _node = new(3);
 
     [Theory]
-    [InlineData("DBSIZE")]
-    [InlineData("KEYS *")]
-    [InlineData("SCAN 0")]
-    public async Task An_open_connection_is_told_once_of_a_new_master(string listing)
+    [InlineData("DBSIZE", ":0")]
+    [InlineData("KEYS *", "*0")]
+    [InlineData("SCAN 0", "*2")]
+    public async Task Open_connections_and_known_hosts_are_told_once_of_a_new_master(string listing, string reply)
     {
         RespClient client = await ConnectAsync();
         _node[2].OtherLeader = Other;
-        string right = await new RespClient(client.Session.Keyspace, isCluster: true).Do(listing);
-        Assert.NotEqual(Outdated, right);
+        Assert.Equal(Outdated, await Reconnect(client).Do(listing));
+        string right = await Reconnect(client).Do(listing);
+        Assert.StartsWith(reply, right, StringComparison.Ordinal);
         Assert.Equal(Outdated, await client.Do(listing));
         Assert.Equal(right, await client.Do(listing));
     }
 
     [Fact]
-    public async Task A_master_that_returns_is_new_but_one_that_gains_a_shard_is_not()
+    public async Task Each_host_is_told_by_itself_and_a_new_host_is_not_told()
+    {
+        MasterChanges masters = (await ConnectAsync()).Session.Keyspace.Masters;
+        masters.Connect("[::1]:1");
+        masters.Connect("[::2]:1");
+        _node[2].OtherLeader = Other;
+        string[] addresses = ["[::3]:2", "[::1]:2", "[::2]:2", "[::1]:3"];
+        Assert.Equal([false, true, true, false], addresses.Select(one => masters.Connect(one).Refresh()).ToArray());
+    }
+
+    [Fact]
+    public async Task Every_lost_shard_refuses_a_listing_but_a_gained_one_does_not()
     {
         _node[2].OtherLeader = Other;
         RespClient client = await ConnectAsync();
@@ -38,23 +50,32 @@ public sealed class KeyListingTests
         client.Session.Keyspace.Masters.Tick();
         _node[2].OtherLeader = Other;
         Assert.Equal(Outdated, await client.Do("DBSIZE"));
+
+        // The client knows this master, but may have asked it already.
         _node[1].OtherLeader = Other;
-        Assert.Equal(":0", await client.Do("DBSIZE"));
+        Assert.Equal(Outdated, await client.Do("DBSIZE"));
 
         // As a replica, this member would count the keys of its master a second time.
         _node[0].OtherLeader = Other;
         Assert.Equal(Outdated, await client.Do("DBSIZE"));
+        _node[2].OtherLeader = null;
+        Assert.Equal(":1", await client.Do("DBSIZE"));
     }
 
-    [Fact]
-    public async Task A_scan_finishes_the_shards_that_it_began_with()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_scan_finishes_the_shards_that_it_began_with(bool changesConnection)
     {
         RespClient client = await ConnectAsync();
         string page = await client.Do("SCAN 0");
         _node[2].OtherLeader = Other;
+        if (changesConnection) { client = Reconnect(client); }
         while (page.Split(' ')[2] is not "0" and var cursor) { page = await client.Do($"SCAN {cursor}"); }
         Assert.Equal("*2 $1 0 *1 $1 a", page);
     }
+
+    private static RespClient Reconnect(RespClient client) => new(client.Session.Keyspace, isCluster: true);
 
     private async Task<RespClient> ConnectAsync()
     {

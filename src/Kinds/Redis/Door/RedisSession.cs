@@ -118,7 +118,11 @@ internal sealed class RedisSession
     public CancellationToken Stops { get; init; }
 
     /// <summary>True if it is to see one of a cluster's nodes.</summary>
-    public bool IsCluster { get => Listing is not null; init => Listing = value ? new(Keyspace.Masters) : null; }
+    public bool IsCluster
+    {
+        get => Listing is not null;
+        init => Listing = value ? Keyspace.Masters.Connect(Address) : null;
+    }
 
     /// <summary>The state of a cluster client's listings; null for other clients.</summary>
     public KeyListing? Listing { get; private init; }

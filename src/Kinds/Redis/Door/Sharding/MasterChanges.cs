@@ -3,15 +3,32 @@ using Quorate.Core;
 namespace Quorate.Redis.Door;
 
 /// <summary>
-/// Counts the changes after which a cluster client would list wrong keys if it asked its old masters: this member has
-/// passed a shard to a new master, or is no master any more. Thread-safe.
+/// Counts how often this member has passed a shard to another master. A cluster client would then miss the shard's keys
+/// if it does not know that master, or has already asked it. Thread-safe.
 /// </summary>
 internal sealed class MasterChanges(RedisKeyspace keyspace)
 {
+    private const int MaxHosts = 4096;
+
     private readonly Lock _gate = new();
+    private readonly Dictionary<string, KeyListing> _hosts = new(StringComparer.Ordinal);
+    private readonly Queue<string> _oldestHosts = new();
     private (SlotRange Slots, NodeId Leader)[] _known = [];
     private volatile bool _hasClients;
     private int _count;
+
+    /// <summary>Returns the state of a new connection from an address of the form HOST:PORT.</summary>
+    public KeyListing Connect(string address)
+    {
+        string name = address[..(address.LastIndexOf(':') + 1)];
+        var host = new KeyListing(this, host: null);
+        lock (_gate)
+        {
+            if (_hosts.TryAdd(name, host)) { _oldestHosts.Enqueue(name); }
+            if (_hosts.Count > MaxHosts) { _hosts.Remove(_oldestHosts.Dequeue()); }
+            return new(this, _hosts[name]);
+        }
+    }
 
     /// <summary>Follows the leaders between requests, because a master may leave and return.</summary>
     public void Tick()
@@ -40,9 +57,7 @@ internal sealed class MasterChanges(RedisKeyspace keyspace)
                 shards.Add((group.Slots, before, leader == NodeId.None ? before : leader ?? NodeId.None));
             }
 
-            HashSet<NodeId> masters = [.. _known.Select(static one => one.Leader).Except([NodeId.None])];
-            bool isMaster = shards.Exists(one => one.Now == self);
-            bool hasChanged = shards.Exists(one => one.Before == self && !(isMaster && masters.Contains(one.Now)));
+            bool hasChanged = shards.Exists(one => one.Before == self && one.Now != self);
             _known = [.. shards.Select(static one => (one.Slots, one.Now))];
             return hasChanged && sharded is not null ? ++_count : _count;
         }
