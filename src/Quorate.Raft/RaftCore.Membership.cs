@@ -54,7 +54,7 @@ public sealed partial class RaftCore
         Invariant.Holds(_role == Role.Follower && !HasReady, $"{_id} drops entries while it is busy");
         _log.TruncateAfter(_applied);
         _persists.CutAfter(_applied);
-        _commit = _handedOut = _applied;
+        _commit = _heardCommit = _handedOut = _applied;
         _savedHardState = CurrentHardState;
         return _applied > _log.Compacted.Index ? _log.At(_applied) : null;
     }

@@ -39,6 +39,40 @@ public sealed partial class RecoveryTests
             (isCommitted, isCommitted), (HasTransfer(standby, coordinator), HasTransfer(standby, participant)));
     }
 
+    // Method: the standby member lacks a Prepare, so the takeover drops the Decide and many entries after it.
+    [Fact]
+    public void No_timer_and_no_command_counts_on_the_entries_that_a_takeover_has_dropped()
+    {
+        using SimCluster cluster = StartTwoShards(out ShardId coordinator, out ShardId participant);
+        SimNode standby = cluster.Nodes[3];
+        cluster.Network.Partition(new HashSet<int> { standby.Index });
+        CommitTransfer(cluster, coordinator, participant);
+        for (int i = 0; i < 20; i++) { Apply(cluster, cluster.Nodes[0], coordinator, new Settle([])); }
+        cluster.Network.Partition(new HashSet<int> { 0, standby.Index });
+        LogIndex end = cluster.Nodes[0].Core!.StatusOf(coordinator)!.Commit;
+        cluster.RunUntil(_ => standby.Core!.StatusOf(coordinator)!.Commit >= end, Within);
+        Pass(cluster, seconds: 5);
+        cluster.Changed += cluster.Recovery!.Heard;
+        Recover(cluster, Destroy(cluster, [.. cluster.Nodes[..3]]));
+
+        Write(new KvCommand.LeaseGrant(Id: 1, Seconds: 3));
+        Write(new KvCommand.Put(TransferKey, TransferKey) { Lease = 1 });
+        cluster.RunUntil(_ => HasTransfer(standby, coordinator), Within);
+        cluster.RunUntil(_ => !HasTransfer(standby, coordinator), Within);
+
+        // A repeated command is recognized only in the entries from its first index on.
+        LogIndex commit = standby.Core!.StatusOf(coordinator)!.Commit;
+        Assert.True(commit < end);
+        Assert.Equal(commit, Send(standby, coordinator, new Settle([])).FirstIndex);
+
+        void Write(KvCommand command)
+        {
+            var bytes = new ByteWriter();
+            command.Encode(bytes);
+            cluster.ProposeAtLeader(coordinator, bytes.WrittenMemory);
+        }
+    }
+
     // Method: a driver of the first region sends one step through the standby member, which lacks the step before.
     [Theory]
     [InlineData(false)]

@@ -87,6 +87,7 @@ internal static class Seeds
         ("groups", 100101023), // A simulated scanner never stopped, and failed every snapshot.
         ("standby", 100305012), // Two former voters kept the same fragment after a switch back.
         ("transactions", 100305016), // The check awaited the growth of a keyspace at its quota.
+        ("standby", 100604017), // A shard's clock stood still after a takeover had dropped entries.
         ("notifications", 98001020), // The check took its hashes before the last commit record was gone.
     ];
 

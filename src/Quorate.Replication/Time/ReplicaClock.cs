@@ -157,7 +157,8 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
         }
 
         // A client renews only after its last renewal was answered, and that answer waits for the earlier entries.
-        if (replica.Applied >= _backlog.End) { _backlog = (commit, replica.Now); }
+        // The commit index falls when a takeover drops entries.
+        if (replica.Applied >= _backlog.End || commit < _backlog.End) { _backlog = (commit, replica.Now); }
         bool isBehind = replica.Now - _backlog.Since > replica.Config.Raft.ElectionTicks / 2;
         if (!isBehind || machine.CountsOutages) { _ledTicks++; }
         if (machine.NextDeadline is not { } deadline || OfLeader is not { } clock) { return; }
