@@ -57,6 +57,26 @@ public sealed class LeaseTimerTests
         Assert.InRange(stamp, resumed, node.Clock.WallMillis);
     }
 
+    [Fact]
+    public void A_timer_that_falls_due_during_a_transfer_does_not_keep_the_old_leader_awake()
+    {
+        using var cluster = SimCluster.Start(5, new SimOptions());
+        cluster.RunTo(5_000_000);
+        SimNode old = cluster.LeaderOf(Shard)!;
+        SimNode next = cluster.Nodes.First(node => node != old);
+        Propose(cluster, new KvCommand.LeaseGrant(1, 1), static _ => { });
+        cluster.RunTo(cluster.Now + 950_000);
+        Assert.True(IsThere(cluster, 1));
+
+        cluster.Network.Delay(old.Index, next.Index, 150_000);
+        ReplicaId target = next.Core!.Peek(Shard)!.Id;
+        old.Do(core => core.TransferLeadership(Shard, target));
+        cluster.RunUntil(c => c.LeaderOf(Shard) == next, TimeSpan.FromSeconds(5));
+        cluster.Heal();
+        cluster.RunUntil(static c => !IsThere(c, 1), TimeSpan.FromSeconds(5));
+        cluster.RunUntil(static c => c.AllRest(), TimeSpan.FromSeconds(30));
+    }
+
     private static bool IsThere(SimCluster cluster, long lease)
     {
         using IReadView view = cluster.LeaderOf(Shard)!.Core!.OpenLocalView(Shard)!;

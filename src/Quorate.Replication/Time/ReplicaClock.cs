@@ -156,6 +156,9 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
             return;
         }
 
+        // A former leader cannot append the entry, and would stay awake for it.
+        if (replica.Role != Role.Leader) { (_isTimerDue, WantsEntry) = (false, false); }
+
         // A client renews only after its last renewal was answered, and that answer waits for the earlier entries.
         // The commit index falls when a takeover drops entries.
         if (replica.Applied >= _backlog.End || commit < _backlog.End) { _backlog = (commit, replica.Now); }
