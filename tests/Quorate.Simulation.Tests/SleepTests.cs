@@ -159,6 +159,39 @@ public sealed class SleepTests
         cluster.RunUntil(static c => c.AllRest(), within: TimeSpan.FromSeconds(10));
     }
 
+    // A restarted leader lacks the flushed entries and sends a snapshot. Its successor still has those entries.
+    [Fact]
+    public void A_follower_drops_a_partial_snapshot_once_the_log_has_overtaken_it()
+    {
+        ShardId shard = ShardId.First;
+        using var cluster = SimCluster.Start(1, new SimOptions { LogRetainBytes = 16 * 1024 * 1024 });
+        cluster.RunUntil(AllSleep, within: TimeSpan.FromSeconds(20));
+        SimNode[] followers = [.. cluster.Nodes.Where(node => node != cluster.LeaderOf(shard))];
+        (SimNode sender, SimNode behind) = (followers[0], followers[1]);
+        behind.Crash(SimCrash.LoseUnsynced);
+        cluster.Run(TimeSpan.FromSeconds(3), new RegisterWorkload());
+        cluster.RunTo(cluster.Now + 10_000_000);
+        sender.Crash(SimCrash.LoseUnsynced);
+        sender.Start();
+        cluster.RunTo(cluster.Now + 5_000_000);
+        ReplicaId target = sender.Core!.Peek(shard)!.Id;
+        cluster.LeaderOf(shard)!.Do(core => core.TransferLeadership(shard, target));
+        cluster.RunUntil(c => c.LeaderOf(shard) == sender, within: TimeSpan.FromSeconds(5));
+
+        behind.Start();
+        cluster.RunUntil(_ => IsReceiving(), within: TimeSpan.FromSeconds(10));
+        int generation = behind.Core!.Peek(shard)!.Generation;
+        sender.Crash(SimCrash.LoseUnsynced);
+        cluster.RunTo(cluster.Now + 30_000_000);
+        Assert.Equal(cluster.LeaderOf(shard)!.Core!.Peek(shard)!.Applied, behind.Core.Peek(shard)!.Applied);
+        Assert.Equal(generation, behind.Core.Peek(shard)!.Generation);
+        Assert.False(IsReceiving());
+        cluster.RunUntil(AllSleep, within: TimeSpan.FromSeconds(10));
+
+        bool IsReceiving() => behind.Core?.Peek(shard) is { } replica && replica.Files.List(replica.Directory)
+            .Any(static name => name.StartsWith("incoming-", StringComparison.Ordinal));
+    }
+
     // A replica needs a visit for each heartbeat that it sends or answers, and a few for each write.
     [Theory]
     [InlineData(1, 6)]

@@ -108,9 +108,16 @@ internal sealed class SnapshotTransfers(
         return true;
     }
 
-    /// <summary>Repeats what may be lost, and gives up the snapshots that cannot be sent.</summary>
+    /// <summary>Repeats what may be lost, and gives up the snapshots that cannot be sent or are obsolete.</summary>
     public void Tick()
     {
+        // A later leader has sent entries instead, so no other offer will replace this one.
+        if (_receiver is { IsFinishing: false, Offer: var offer }
+            && offer.Term < raft.Term && offer.Position.Index <= raft.Commit)
+        {
+            AbandonReceiver();
+        }
+
         for (int i = _senders.Count - 1; i >= 0; i--)
         {
             if (_senders[i].Tick()) { continue; }
