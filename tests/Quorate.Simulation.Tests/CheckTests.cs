@@ -40,4 +40,17 @@ public sealed class CheckTests
             return view.TryGet(key, out _);
         }
     }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_wrong_replica_is_found_although_a_hash_takes_longer_than_the_interval(bool isLeader)
+    {
+        using var cluster = SimCluster.Start(5, new SimOptions { CheckTicks = 50, CheckSliceBytes = 1 });
+        cluster.Run(TimeSpan.FromSeconds(4), new RegisterWorkload { Clients = 2 });
+        SimNode wrong = cluster.Nodes.First(node => node.Equals(cluster.LeaderOf(Shard)) == isLeader);
+        cluster.Changes.Plan(Shard, wrong.Index, [9, (byte)'~'], [1, 0]);
+        cluster.LeaderOf(Shard)!.Do(core => SimCluster.Propose(core, new KvCommand.Txn([], [], []), static _ => { }));
+        cluster.RunUntil(static c => c.Reported.ContainsKey("state-differs"), within: TimeSpan.FromSeconds(30));
+    }
 }

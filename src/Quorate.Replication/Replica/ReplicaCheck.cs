@@ -31,9 +31,10 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
     /// True if this replica leads and is to ask for a check. Every replica counts from the last check that it has
     /// applied, so a change of leader changes nothing.
     /// </summary>
-    public bool IsDue => replica.Role == Role.Leader && _hashing is null &&
-        (HasPassed(loop.Config.CheckTicks) ||
-        (HasPassed(loop.Config.ForgottenCheckTicks) && machine.Forgotten > _forgottenAtCheck));
+    public bool IsDue => replica.Role == Role.Leader && _hashing is null && _report is null && IsIntervalOver;
+
+    private bool IsIntervalOver => HasPassed(loop.Config.CheckTicks) ||
+        (HasPassed(loop.Config.ForgottenCheckTicks) && machine.Forgotten > _forgottenAtCheck);
 
     // Members that are older than the host's commands leave theirs to the machine.
     private StateCheck? LastCheck => machine.OldChecks?.Last is { } old && !(_check?.At >= old.At) ? old : _check;
@@ -212,6 +213,9 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
         if (!hashing.IsDone) { return; }
         _report = (hashing.At, new(replica.Id, replica.Generation, hashing.Value));
         EndHash(withReport: false);
+
+        // A check that began at once would replace this one before a slightly slower replica has reported.
+        if (IsIntervalOver) { _checkTick = loop.Age; }
     }
 
     // Until it is in the log, or another comparison was begun.
