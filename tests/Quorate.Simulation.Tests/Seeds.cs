@@ -88,6 +88,9 @@ internal static class Seeds
         ("standby", 100305012), // Two former voters kept the same fragment after a switch back.
         ("transactions", 100305016), // The check awaited the growth of a keyspace at its quota.
         ("standby", 100604017), // A shard's clock stood still after a takeover had dropped entries.
+        ("silent", 100702022), // Each comparison replaced the last one before the leader had reported.
+        ("sites", 100702018), // A run that must have no failures stopped a member.
+        ("splits", 100702011), // The check expected dates of an upgraded shard that still had locks.
         ("notifications", 98001020), // The check took its hashes before the last commit record was gone.
     ];
 

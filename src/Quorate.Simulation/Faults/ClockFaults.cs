@@ -16,6 +16,9 @@ public sealed record ClockJumps : SimFault
     /// <summary>True if only the clock of the first leader ever jumps, so that most clocks stay right.</summary>
     public bool HitsOneNode { get; init; }
 
+    /// <summary>True if no member is stopped to start with a wrong clock.</summary>
+    public bool KeepsMembersRunning { get; init; }
+
     /// <inheritdoc/>
     public override ImmutableArray<string> Rows => ["C1", "C4"];
 
@@ -44,7 +47,7 @@ public sealed record ClockJumps : SimFault
             SimNode node = only ?? LeaderOrAny(cluster, random);
             long to = random.Between(-Hour, Hour);
             if (random.Chance(1, 3)) { Strobe(cluster, node, node.Clock.OffsetMillis, to, 2 * random.Below(15), end); }
-            else if (random.Chance(1, 3)) { StartWrong(cluster, random, node, to); }
+            else if (random.Chance(1, 3) && !KeepsMembersRunning) { StartWrong(cluster, random, node, to); }
             else { Jump(cluster, node, to); }
         });
     }

@@ -82,6 +82,9 @@ public sealed class StructureReader
     /// <summary>True if a transaction across shards has locked any key.</summary>
     public bool HasLocks => _data.Head.HasLocks;
 
+    /// <summary>False while an upgraded shard still counts the time of its keys by its own clock.</summary>
+    public bool ExpiresByDate => !_isBlank && _data.Head.Origin is not null;
+
     /// <summary>True if the user may read all keys with a command.</summary>
     public bool MayReadAll(Arguments words) => _runner.User?.MayReadAll(CommandTable.Resolve(words)!, words) ?? true;
 

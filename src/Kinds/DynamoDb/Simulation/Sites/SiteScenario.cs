@@ -38,6 +38,7 @@ internal static class SiteScenario
                 .. others.Where(_ => random.Chance(1, 3)).Append(loss).OfType<SimFault>(),
             ];
         var options = new SimOptions();
+        bool hasWeakWrites;
         return new()
         {
             Seed = seed,
@@ -69,7 +70,7 @@ internal static class SiteScenario
                 {
                     IsHealthy = isHealthy,
                     LosesSites = loss is not null,
-                    HasWeakWrites = !(isHealthy && hasRegions) && random.Chance(1, 3),
+                    HasWeakWrites = hasWeakWrites = !(isHealthy && hasRegions) && random.Chance(1, 3),
                     Clients = 4 + random.Below(4),
                     Keys = 2 + random.Below(4),
                     ThinkMillis = 30 + random.Below(100),
@@ -84,7 +85,12 @@ internal static class SiteScenario
                     ThinkMillis = 30 + random.Below(100),
                 },
             ],
-            Faults = [new ClockJumps { Interval = Millis(700, 4_000) }, .. faults],
+            Faults =
+            [
+                // A write with W = 1 loses to later ones if its only site stops before passing it on.
+                new ClockJumps { Interval = Millis(700, 4_000), KeepsMembersRunning = isHealthy && hasWeakWrites },
+                .. faults,
+            ],
             Span = Millis(8_000, 12_000),
             HealWithin = TimeSpan.FromSeconds(60),
         };

@@ -1,5 +1,7 @@
+using System.Text;
 using Quorate.Checking.Checkers;
 using Quorate.Core;
+using Quorate.Redis.Machine;
 using Quorate.Simulation;
 
 namespace Quorate.Redis.Simulation;
@@ -41,7 +43,8 @@ public sealed record RedisExpiryWorkload() : RedisWorkload("register")
         NoteUnanswered("write", key, session.Cluster.Now + (Math.Max(0, millis - ClockErrorMillis) * 1000));
 
         // Below that level, a key's time stands still while its shard has no leader.
-        bool isPunctual = session.Cluster.Nodes.All(static node => node.Level >= FeatureLevel.AgreedTime);
+        bool isPunctual = session.Cluster.Nodes.All(static node => node.Level >= FeatureLevel.AgreedTime)
+            && (session.Cluster.Options.Level >= FeatureLevel.AgreedTime || ExpiresByDate(session.Cluster, key));
         session.Send(
             answers =>
             {
@@ -57,6 +60,11 @@ public sealed record RedisExpiryWorkload() : RedisWorkload("register")
             },
             ["SET", key, Text(number), "PX", Text(millis)]);
     }
+
+    // An upgraded shard keeps the old rule until it has no prepared transaction.
+    private bool ExpiresByDate(SimCluster cluster, string key) => cluster.Nodes.Any(node =>
+        node.Core?.Keyspaces.Find(Shard)?.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(key))) is { } shard
+        && node.Look(shard, static view => new StructureReader(view, clock: 0, unixTime: 0, seed: 0).ExpiresByDate));
 
     // From a view, or with a write around it from the log.
     private void Look(Session session, string key)
