@@ -91,6 +91,7 @@ internal static class Seeds
         ("silent", 100702022), // Each comparison replaced the last one before the leader had reported.
         ("sites", 100702018), // A run that must have no failures stopped a member.
         ("splits", 100702011), // The check expected dates of an upgraded shard that still had locks.
+        ("upgrades", 100801012), // A replica that returned published a message from before the upgrade again.
         ("notifications", 98001020), // The check took its hashes before the last commit record was gone.
     ];
 

@@ -132,6 +132,28 @@ public sealed class ClusterWidePubSubTests
         Assert.Equal("*3 $8 smessage $1 a $1 3", await subscriber.DoTogether());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_snapshot_disconnects_the_subscribers_that_have_had_a_message_before_the_upgrade(bool isRemote)
+    {
+        _cluster.Level = FeatureLevel.FifthRelease - 1;
+        _cluster.Members[2].LacksSecondShard = isRemote;
+        RespClient subscriber = _cluster.Connect(2);
+        await subscriber.Do("SSUBSCRIBE a");
+        ShardId second = _cluster.Shards.Keyspaces.Find("cache")!.Groups[1].Shard;
+        _cluster.Members[isRemote ? 0 : 2].Listeners.Of(second).Published("a"u8, "1"u8, isSharded: true);
+        Assert.Equal("*3 $8 smessage $1 a $1 1", await subscriber.DoTogether());
+
+        _cluster.Level = FeatureLevel.FifthRelease;
+        _cluster.Members[2].Door.Missed(second);
+        RespClient later = _cluster.Connect(2);
+        await later.Do("SSUBSCRIBE a");
+        _cluster.Members[2].Door.Missed(second);
+        _cluster.Members[2].Door.Deliver();
+        Assert.Equal((true, false), (subscriber.IsCut, later.IsCut));
+    }
+
     [Fact]
     public async Task A_cluster_port_counts_the_subscribers_of_its_member()
     {

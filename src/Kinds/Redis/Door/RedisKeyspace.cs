@@ -38,6 +38,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     private long _placementsAsked = -1000;
     private volatile bool _hasLooked;
     private volatile bool _wasMissing;
+    private volatile bool _hasOldMessages; // Whether a subscriber may have had a message from outside the first shard.
     private volatile int _looksAfterRenewal;
 
     /// <param name="node">The node.</param>
@@ -563,13 +564,15 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// <inheritdoc cref="IChangeListener.Missed"/>
     public void Missed(ShardId shard)
     {
-        if (shard == _attached || !Messages.IsOn) { DisconnectSubscribers(); }
+        // The entries after a snapshot may be from before an upgrade, and publish their messages again.
+        if (shard == _attached || !Messages.IsOn || _hasOldMessages) { DisconnectSubscribers(); }
         Feeds.BreakMessages(static _ => true);
     }
 
     /// <summary>Disconnects the current subscribers before they get any later message.</summary>
     public void DisconnectSubscribers()
     {
+        _hasOldMessages = false;
         if (!Channels.HasAny) { return; }
         _messages.Enqueue(new([], [], IsSharded: false, Channels.Find(static (_, _, _) => true)));
         Schedule();
@@ -587,6 +590,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
         Deliver(); // Earlier messages come first.
         Channels.Deliver(channel, message, isSharded);
+        if (shard != _attached) { _hasOldMessages = true; }
         Feeds.Publish(shard, channel, message, isSharded);
     }
 
@@ -601,9 +605,10 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     }
 
     /// <summary>Queues a message for the subscribers of this member.</summary>
-    public void Enqueue(byte[] channel, byte[] text, bool isSharded)
+    public void Enqueue(ShardId shard, byte[] channel, byte[] text, bool isSharded)
     {
         _messages.Enqueue(new Message(channel, text, isSharded));
+        if (shard != _attached) { _hasOldMessages = true; }
         Schedule();
     }
 
@@ -625,7 +630,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
     private void Post(ShardId shard, byte[] channel, byte[] text, bool isSharded)
     {
-        if (Channels.HasAny) { Enqueue(channel, text, isSharded); }
+        if (Channels.HasAny) { Enqueue(shard, channel, text, isSharded); }
         Feeds.Publish(shard, channel, text, isSharded);
     }
 
