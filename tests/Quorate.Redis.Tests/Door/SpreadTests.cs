@@ -267,8 +267,10 @@ public sealed class SpreadTests
         Assert.Matches("db0:keys=1,", await client.Do("INFO keyspace"));
         Assert.Equal(":2", await new RespClient(_keyspace).Do("DBSIZE"));
         for (int shard = 0; shard < 4; shard++) { _node[shard].OtherLeader = shard < 3 ? new(0xB2) : null; }
+        Assert.Equal("-" + KeyListing.Outdated, await client.Do("SCAN 0"));
         Assert.Equal("*2 $1 0 *1 $1 a", await client.Do("SCAN 0"));
         for (int shard = 0; shard < 4; shard++) { _node[shard].OtherLeader = shard > 0 ? new(0xB2) : null; }
+        Assert.Equal("-" + KeyListing.Outdated, await client.Do("SCAN 0"));
         Assert.Equal("*2 $1 0 *1 $1 b", await client.Do("SCAN 0"));
     }
 }
