@@ -92,6 +92,8 @@ internal static class Seeds
         ("sites", 100702018), // A run that must have no failures stopped a member.
         ("splits", 100702011), // The check expected dates of an upgraded shard that still had locks.
         ("upgrades", 100801012), // A replica that returned published a message from before the upgrade again.
+        ("group-protocols", 100803008), // A simulated consumer ignored that its own late commit had arrived.
+        ("salvage", 101001007), // The check relied on a replica that had left before the quorum was lost.
         ("notifications", 98001020), // The check took its hashes before the last commit record was gone.
     ];
 

@@ -17,6 +17,7 @@ public sealed record KafkaGroupWorkload : KafkaMemberWorkload
         private readonly KafkaGroupWorkload _workload = workload;
         private readonly SortedDictionary<int, long> _untold = []; // Of what it has read since it began.
         private SortedDictionary<int, long>? _begun;
+        private bool _hasUnansweredCommit;
 
         protected override bool AwaitsTransactions => false;
 
@@ -25,6 +26,12 @@ public sealed record KafkaGroupWorkload : KafkaMemberWorkload
             if (_begun != Positions) { _untold.Clear(); }
             _begun = Positions;
             if (_untold.Count > 0 && Random.Chance(1, 3)) { Tell(); }
+            else if (IsLast && _hasUnansweredCommit && _untold.Count == 0 && Random.Chance(1, 20))
+            {
+                // That commit may arrive at any time, and move the group's offset back.
+                Positions = null;
+                Next();
+            }
             else if (Positions!.Count == 0) { Next(); }
             else { Read(); }
         }
@@ -47,6 +54,7 @@ public sealed record KafkaGroupWorkload : KafkaMemberWorkload
             Seat.Tell(offsets, holds =>
             {
                 telling.End(holds);
+                _hasUnansweredCommit |= holds is null;
                 if (holds is null) { Positions = null; } // It begins where the group is, and reads again what was not told.
                 Next();
             });

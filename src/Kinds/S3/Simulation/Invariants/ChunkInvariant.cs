@@ -19,6 +19,7 @@ internal sealed class ChunkInvariant(SimCluster cluster, ShardId indexShard) : I
 
     private readonly OrderedDictionary<ChunkId, SimChunk> _chunks = [];
     private readonly Dictionary<ShardId, Progress> _shards = [];
+    private readonly HashSet<(int Node, ShardId Shard)> _removedBeforeLoss = [];
     private HashSet<ChunkId> _trash = [];
     private bool _isQuorumLost;
 
@@ -57,6 +58,8 @@ internal sealed class ChunkInvariant(SimCluster cluster, ShardId indexShard) : I
     public void Heard(int node, NodeEvent change)
     {
         if (change.Name == "shard-forced" && HasLostWrites) { Forget(change.Shard); }
+        if (change.Name == "replica-removed" && !_isQuorumLost) { _removedBeforeLoss.Add((node, change.Shard)); }
+        if (change.Name == "replica-created") { _removedBeforeLoss.Remove((node, change.Shard)); }
         if (change.Name != "membership-changed") { return; }
         string voters = change.Detail.Split("voters=")[1].Split(' ')[0];
         Progress shard = ProgressOf(change.Shard);
@@ -202,7 +205,10 @@ internal sealed class ChunkInvariant(SimCluster cluster, ShardId indexShard) : I
         foreach (SimChunk chunk in Live.Where(chunk => chunk.Path.StartsWith(directory, StringComparison.Ordinal)))
         {
             if (chunk.FragmentOn(node) is null) { continue; }
-            IEnumerable<SimNode> others = cluster.Nodes.Where(other => other != node && !other.IsGivenUp);
+
+            // A replica may have handed its files over to members that were lost before it was deleted.
+            bool countsLost = _removedBeforeLoss.Contains((node.Index, chunk.Volume));
+            IEnumerable<SimNode> others = cluster.Nodes.Where(one => one != node && (countsLost || !one.IsGivenUp));
             DemandSynced(chunk, others, $"loses its replica on {node.Id}");
         }
     }
