@@ -94,6 +94,7 @@ internal static class Seeds
         ("upgrades", 100801012), // A replica that returned published a message from before the upgrade again.
         ("group-protocols", 100803008), // A simulated consumer ignored that its own late commit had arrived.
         ("salvage", 101001007), // The check relied on a replica that had left before the quorum was lost.
+        ("sites", 101002023), // Two sites expired an item, and the stream had both records.
         ("notifications", 98001020), // The check took its hashes before the last commit record was gone.
     ];
 

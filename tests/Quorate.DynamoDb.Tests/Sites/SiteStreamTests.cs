@@ -49,6 +49,24 @@ public sealed class SiteStreamTests
     }
 
     [Fact]
+    public void An_item_that_two_sites_expire_has_one_record_for_each_of_its_lives()
+    {
+        B.Wall += 1000;
+        for (int life = 0; life < 2; life++)
+        {
+            A.Put(1, ("t", N(5)));
+            Exchange(_all);
+            var expire = new ExpireItems(A.Table.Id, Now: 6, [new(5, A.Find(1).Row)]);
+            A.Do(expire);
+            B.Do(expire);
+            Exchange(_all);
+            Deliver(_all);
+        }
+
+        Assert.Equal("Insert Expire Insert Expire", Events(_first));
+    }
+
+    [Fact]
     public void The_last_record_is_the_winner_of_a_conflict_with_all_additions()
     {
         A.Wall += 1000;

@@ -108,8 +108,14 @@ internal sealed record DeliverRecords(
         (byte[] row, ItemVersion version, Item? item) = change.State;
         var merge = new ItemChange(table, row, change.Old, item, ChangeCause.Merge) { IsExpiry = version.IsExpiry };
         StreamRecord record = StreamJournal.RecordOf(state, merge, table.Stream!.ViewType) with { Wall = change.Wall };
-        long number = StreamJournal.Append(state, table, record, horizon);
-        state.Store.Put(LatestRow(change.StreamId, row), Fields.Encode(to =>
+
+        // A site that is being cut off may expire an item that its successor expires too.
+        byte[] latest = LatestRow(change.StreamId, row);
+        long number = version.IsExpiry && state.Level >= FeatureLevel.FifthRelease
+            && FindLatest(state.Store, latest) is { Version.IsExpiry: true } earlier
+            ? earlier.Number
+            : StreamJournal.Append(state, table, record, horizon);
+        state.Store.Put(latest, Fields.Encode(to =>
         {
             to.Natural(number);
             version.Write(to);
