@@ -124,11 +124,15 @@ public sealed partial class SimNode
     /// </summary>
     internal bool HasLeft => _cluster.IsHealed && _cluster.LeaderOf(_cluster.Keeper)?.HasDropped(Id) == true;
 
+    /// <summary>True if a fault has proposed its removal directly to Raft, which leaves no record of it.</summary>
+    internal bool LacksRemovalRecord { get; set; }
+
     // The record of a removal could be unreadable on a damaged disk.
     private bool HasDropped(NodeId peer) =>
         _cluster.IsHealed && !IsDamaged && _core is { } core && !core.Map.Members.Any(member => member.Node == peer)
         && !core.Shards.Any(shard => core.StatusOf(shard)?.Members.Any(member => member.Node == peer) == true)
-        && Look(core.Map.Keeper, view => MemberQueries.IsRemoved(view, peer));
+        && (_cluster.Nodes[(int)peer.Value - 1].LacksRemovalRecord
+            || Look(core.Map.Keeper, view => MemberQueries.IsRemoved(view, peer)));
 
     /// <summary>Reads its state of a shard without disturbing the disk. Returns the default if it shows none.</summary>
     internal T? Look<T>(ShardId shard, Func<IReadView, T> look)

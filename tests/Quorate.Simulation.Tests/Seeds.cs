@@ -95,6 +95,7 @@ internal static class Seeds
         ("group-protocols", 100803008), // A simulated consumer ignored that its own late commit had arrived.
         ("salvage", 101001007), // The check relied on a replica that had left before the quorum was lost.
         ("sites", 101002023), // Two sites expired an item, and the stream had both records.
+        ("group-protocols", 101300025), // A member that a fault had removed directly kept serving a consumer.
         ("notifications", 98001020), // The check took its hashes before the last commit record was gone.
     ];
 

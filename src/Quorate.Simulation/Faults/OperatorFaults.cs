@@ -59,6 +59,12 @@ public sealed record MembershipChanges : SimFault
         {
             if (shard == core.Map.Keeper && steps.Exists(step => StrandsSplit(core, status, step))) { return; }
             if (core.ChangeMembership(shard, change, [.. places]) != ProposeOutcome.Appended) { return; }
+            foreach (ReplicaPlace member in status.Members)
+            {
+                cluster.Nodes[(int)member.Node.Value - 1].LacksRemovalRecord |=
+                    shard == core.Map.Keeper && steps.Contains((MembershipStep.Remove, member.Replica));
+            }
+
             bool removesLeader = steps.Contains((MembershipStep.Remove, status.Replica));
             cluster.Strike(removesLeader ? "O2" : "O1", removesLeader ? "leader-is-removed" : "membership-changes", leader.Index);
         });
