@@ -96,6 +96,7 @@ internal static class Seeds
         ("salvage", 101001007), // The check relied on a replica that had left before the quorum was lost.
         ("sites", 101002023), // Two sites expired an item, and the stream had both records.
         ("group-protocols", 101300025), // A member that a fault had removed directly kept serving a consumer.
+        ("groups", 42), // A fault removed the only voter of a shard, which a server refuses.
         ("notifications", 98001020), // The check took its hashes before the last commit record was gone.
     ];
 

@@ -57,7 +57,7 @@ public sealed record MembershipChanges : SimFault
         var change = new MembershipChange([.. steps], transition, default);
         leader.Do(core =>
         {
-            if (shard == core.Map.Keeper && steps.Exists(step => StrandsSplit(core, status, step))) { return; }
+            if (shard == core.Map.Keeper && steps.Exists(step => StrandsShard(core, status, step))) { return; }
             if (core.ChangeMembership(shard, change, [.. places]) != ProposeOutcome.Appended) { return; }
             foreach (ReplicaPlace member in status.Members)
             {
@@ -75,11 +75,21 @@ public sealed record MembershipChanges : SimFault
         }
     }
 
-    // These changes bypass the member judge, which keeps the first voters of a new shard until that has a leader.
-    private static bool StrandsSplit(NodeCore core, ShardStatus group, (MembershipStep Step, ReplicaId Replica) step) =>
-        step.Step == MembershipStep.Remove && core.Keyspaces.All.Any(keyspace =>
-            keyspace.Splitting is { Stage: SplitStage.Begun } split
-            && split.Voters.Any(voter => group.Members.Contains(new(step.Replica, voter.Node))));
+    // These changes bypass RemovalRules, which keep a shard's only voter and the initial voters of a split's new shard.
+    private static bool StrandsShard(NodeCore core, ShardStatus group, (MembershipStep Step, ReplicaId Replica) step)
+    {
+        return step.Step == MembershipStep.Remove
+            && (core.Keyspaces.All.Any(LosesInitialVoter) || core.Map.Placements?.All.Any(LosesOnlyVoter) == true);
+
+        bool IsRemoved(NodeId node) => group.Members.Contains(new(step.Replica, node));
+
+        bool LosesInitialVoter(Keyspace keyspace) =>
+            keyspace.Splitting is { Stage: SplitStage.Begun } split && split.Voters.Any(voter => IsRemoved(voter.Node));
+
+        bool LosesOnlyVoter(ShardPlacements shard) => shard.Members.IsEmpty
+            ? core.Keyspaces.Find(shard.Shard)?.VotersOf(shard.Shard) is [var only] && IsRemoved(only.Node)
+            : shard.Members.All(member => member.Part != ReplicaPart.Voter || IsRemoved(member.Node));
+    }
 
     // The first shard follows the cluster's own group.
     private static ShardId BornAs(ShardId shard) => shard == ShardId.Cluster ? ShardId.First : shard;

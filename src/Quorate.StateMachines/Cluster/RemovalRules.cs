@@ -19,7 +19,7 @@ internal static class RemovalRules
         if (table is null) { return KvRefusal.None; }
         var heard = members.ToImmutableSortedDictionary(static member => member.Node, static member => member.IsHeard);
         bool holdsSite = false;
-        foreach (ShardPlacements shard in Needing(node, table, members))
+        foreach (ShardPlacements shard in Needing(node, keyspaces, table, members))
         {
             if (keyspaces.SiteOf(shard.Shard) is not { } site) { return KvRefusal.Unhealthy; }
             var census = new SiteCensus(keyspaces.Find(shard.Shard)!, table, heard);
@@ -63,11 +63,16 @@ internal static class RemovalRules
 
     /// <summary>The shards that would lose their majority, or their last copy, with the member.</summary>
     private static IEnumerable<ShardPlacements> Needing(
-        NodeId node, PlacementTable table, ImmutableArray<MemberFact> members)
+        NodeId node, KeyspaceList keyspaces, PlacementTable table, ImmutableArray<MemberFact> members)
     {
         SortedSet<NodeId> all = [.. members.Select(static member => member.Node)];
         SortedSet<NodeId> heard = [.. members.Where(static member => member.IsHeard).Select(static member => member.Node)];
-        return table.All.Where(IsNeededBy);
+        return table.All.Where(shard => IsNeededBy(shard) || IsOnlyInitialVoter(shard));
+
+        // If the cluster has grown before a group's first report, the wanted replicas may all be empty.
+        bool IsOnlyInitialVoter(ShardPlacements shard) =>
+            shard.Members.IsEmpty && keyspaces.Find(shard.Shard)?.VotersOf(shard.Shard) is [var only]
+            && only.Node == node && shard.PartOf(only.Replica) is not null;
 
         // The group is somewhere between what it has told and what is wanted: who is to get a copy may be its only voter by now, also if that was called off since. Of a new group nobody has
         // told yet.

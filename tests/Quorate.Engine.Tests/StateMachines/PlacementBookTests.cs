@@ -217,6 +217,28 @@ public sealed class PlacementBookTests
         Assert.Equal(KvRefusal.Unhealthy, Removal(2, 2, 3)); // Only the one that gives it up is heard.
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_only_voter_of_a_shard_stays_until_the_new_members_vote(bool hasReportedBefore)
+    {
+        Change(new PlacementChange.Cluster(Cluster(1), Begins: true));
+        MemberRecord[] records = [.. Five[..3].Select(static id => new MemberRecord(id, "n", [$"http://n{id}:1"], []))];
+        Apply(new KvCommand.MemberSeed([.. records]), Cluster(1));
+        foreach (ulong id in Five[..3]) { Apply(new KvCommand.MemberPublish(id, $"n{id}", []), Cluster(1)); }
+        Create("a", Cluster(1));
+        if (hasReportedBefore) { ReportAsWanted(); }
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3), Begins: false));
+        Assert.Equal(KvRefusal.Unhealthy, Removal(1, 1, 2, 3));
+        Assert.Equal(KvRefusal.Unhealthy, Removal(1, 2, 3));
+        Assert.Equal(KvRefusal.None, Removal(3, 1, 2, 3));
+
+        ReportAsWanted();
+        Assert.Equal(KvRefusal.None, Removal(1, 2, 3));
+
+        void ReportAsWanted() => Change(new PlacementChange.Report(new(2), Shard(2).WantedAt, Shard(2).Wanted, new(9)));
+    }
+
     // Goal: as long as the map does not say where replicas are, nothing is written that an older build would not know.
     [Fact]
     public void Before_it_begins_nothing_is_written()
