@@ -270,6 +270,13 @@ public sealed record SimOptions
     internal MemberLabels LabelsOf(NodeId node) => !HasLabels ? default : MemberLabels.Parse(
         (node.Value % 6) switch { 0 => "", 3 => "large", 2 or 4 => "fast", _ => "fast,large" });
 
+    /// <summary>
+    /// Earlier releases wrote only whole sectors, which leaves stale bytes directly after the log's end. Every third
+    /// member does so too, and all do in the range of the recorded seeds, which thus keep their runs.
+    /// </summary>
+    internal WalOptions WalOf(NodeId node, ulong seed) =>
+        seed < 102_000_000 || node.Value % 3 == 0 ? Wal with { PageBytes = BatchHeader.SectorBytes } : Wal;
+
     internal NodeConfig ConfigOf(
         NodeId node, Func<ShardId, int, IStateMachine?> machines, IEnumerable<ShardDescriptor> shards, Buggify? buggify) => new()
         {

@@ -18,10 +18,10 @@ internal sealed class BatchCipher(IRecordCipher cipher) : IDisposable
         files.NewCipher(RecordFile.Log) is { } cipher ? new(cipher) : null;
 
     /// <summary>Returns the header, the encrypted records and the padding, as they go to disk in one write.</summary>
-    public ReadOnlySpan<byte> Encrypt(in BatchHeader header, ReadOnlySpan<byte> records)
+    public ReadOnlySpan<byte> Encrypt(in BatchHeader header, ReadOnlySpan<byte> records, int paddedBytes)
     {
         _buffer.Clear(KeepBytes);
-        Span<byte> batch = _buffer.Reserve((int)BatchHeader.Padded(header.BodyBytes));
+        Span<byte> batch = _buffer.Reserve(paddedBytes);
         Span<byte> body = batch.Slice(BatchHeader.Bytes, (int)header.BodyBytes);
         header.WriteTo(batch);
         cipher.Encrypt(records, batch[..ContextBytes], body);

@@ -108,11 +108,11 @@ public sealed class WalBatch
     }
 
     /// <summary>Header, records and padding, as they go to disk in one write.</summary>
-    internal ReadOnlySpan<byte> Seal(in BatchHeader header)
+    internal ReadOnlySpan<byte> Seal(in BatchHeader header, int paddedBytes)
     {
         header.WriteTo(_bytes.Patch(0, BatchHeader.Bytes));
         int length = _bytes.Length;
-        _bytes.Reserve((int)BatchHeader.Padded(Bytes) - length).Clear();
+        _bytes.Reserve(paddedBytes - length).Clear();
         ReadOnlySpan<byte> sealedBytes = _bytes.Written;
         _bytes.Truncate(length);
         return sealedBytes;

@@ -9,6 +9,9 @@ public sealed record WalOptions
     /// <summary>What a new log begins with: 1 MiB of 64.</summary>
     internal int LeastSegmentBytes => Math.Max(16 * 1024, SegmentBytes / 64 / 4096 * 4096);
 
+    /// <summary>The unit in which the kernel reads a file. It divides the length of every segment.</summary>
+    internal int PageBytes { get; init; } = 4096;
+
     /// <summary>
     /// Freed segments kept for reuse, the prepared one not counted. Default: 4, which is as many as an idle shard frees
     /// at once. With fewer, the log would delete segments and fill new ones with zeros.

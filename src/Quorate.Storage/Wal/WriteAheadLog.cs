@@ -238,11 +238,20 @@ public sealed partial class WriteAheadLog : IDisposable
             BodyBytes = (uint)BodyBytesOf(batch),
             BodyCrc = batch.SealRecords(),
         };
-        _file!.Write(position.Offset, _cipher is null ? batch.Seal(header) : _cipher.Encrypt(header, batch.Body));
+        int bytes = BytesToWrite(position.Offset, header.End);
+        _file!.Write(
+            position.Offset, _cipher is null ? batch.Seal(header, bytes) : _cipher.Encrypt(header, batch.Body, bytes));
         _periodBytes += header.End - Current.End;
         _unsyncedBytes += batch.Bytes;
         Current.End = (uint)header.End;
         _end = new WalPosition(Current.Sequence, Current.End);
+    }
+
+    // The first write into a page fills it. The kernel would otherwise read the page from the disk if it is not cached.
+    private int BytesToWrite(long start, long end)
+    {
+        long lastPage = (end - 1) / _options.PageBytes * _options.PageBytes;
+        return (int)((lastPage < start ? end : lastPage + _options.PageBytes) - start);
     }
 
     // An empty batch takes one sector with or without encryption.
