@@ -59,7 +59,9 @@ public sealed class RoutingTests : IDisposable
         ServerProcess.StartAll(_servers);
         using (var client = new RpcClient([_servers[0].Endpoint]))
         {
-            var value = ByteString.CopyFrom(new byte[1_000_000]);
+            byte[] noise = new byte[1_000_000];
+            new Random(1).NextBytes(noise); // Zeros would compress, and the snapshot would arrive within seconds.
+            var value = ByteString.CopyFrom(noise);
             for (int i = 0; i < Megabytes; i++) { await client.CallAsync(Rpcs.Put, new PutRequest { Key = ByteString.CopyFromUtf8($"fill/{i}"), Value = value }, Patience); }
             await client.CallAsync(Rpcs.KeyspaceCreate, new KeyspaceCreateRequest { Name = "other" }, Patience);
         }
