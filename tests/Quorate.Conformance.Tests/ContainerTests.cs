@@ -51,6 +51,25 @@ public sealed partial class ContainerTests
         dev.Stop();
     }
 
+    // With this offset, the kernel chooses the ports of four members. In so small a range, it would assign one of them
+    // twice unless dev held them.
+    [Fact]
+    public void Dev_starts_with_few_ephemeral_ports()
+    {
+        const string Script = "echo 40000 40400 >/proc/sys/net/ipv4/ip_local_port_range && "
+            + "exec \"$0\" dev --no-keys --members 5 --port-offset 50000";
+        using var network = new NetworkLab(2, seed: 1);
+        using var dev = new ServerProcess("dev", 0, 0, "-c", Script, ServerProcess.Binary)
+        {
+            Build = "/bin/sh",
+            Launch = start => network.Launch(0, start),
+        };
+        dev.Start();
+        dev.WaitForLog("Ctrl-C");
+        Assert.Equal(5, DevOutput.ClientUrls(dev.Log).Distinct().Count());
+        dev.Stop();
+    }
+
     private static string PathOf(params string[] parts) => Path.Combine([Sources.Directory, "deploy", .. parts]);
 
     private static async Task RunAsync(Member[] members)

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Xunit;
 
@@ -67,9 +69,29 @@ public sealed partial class DevTests
         Directory.Delete(directory, recursive: true); // Nobody else is left to do it.
     }
 
+    [Fact]
+    public void A_failed_start_gives_its_reason_and_keeps_only_the_log()
+    {
+        using var other = new TcpListener(IPAddress.Parse("127.0.0.2"), 2379 + 321);
+        other.Start();
+        Tool.Result result =
+            Tool.Quorate("dev", "--members", "1", "--port-offset", "321", "--listen", "127.0.0.2", "--exit-after", "0");
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("port 2700 is taken by another process", result.Error, StringComparison.Ordinal);
+        string log = result.Error.Split("Its log: ")[1].Trim();
+        string directory = Path.GetDirectoryName(log)!;
+        Assert.Equal([log], Directory.GetFileSystemEntries(directory));
+        Directory.Delete(directory, recursive: true);
+    }
+
     private static Process Start(params string[] arguments)
     {
-        var start = new ProcessStartInfo(ServerProcess.Binary) { RedirectStandardOutput = true, RedirectStandardInput = true };
+        var start = new ProcessStartInfo(ServerProcess.Binary)
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            RedirectStandardInput = true,
+        };
         foreach (string argument in (string[])["dev", "--no-keys", .. arguments]) { start.ArgumentList.Add(argument); }
         return Process.Start(start)!;
     }
@@ -77,12 +99,13 @@ public sealed partial class DevTests
     // Reads up to the last line that dev prints once it is ready.
     private static async Task<(string[] Urls, int[] Children, string Directory)> ReadyAsync(Process dev)
     {
+        Task<string> errors = dev.StandardError.ReadToEndAsync();
         string all = "";
         while (!all.Contains("Ctrl-C", StringComparison.Ordinal))
         {
             string? line = await dev.StandardOutput.ReadLineAsync(TestContext.Current.CancellationToken).AsTask()
                 .WaitAsync(Longest, TestContext.Current.CancellationToken);
-            Assert.True(line is not null, "dev ended before it was ready:\n" + all);
+            if (line is null) { Assert.Fail($"dev ended before it was ready:\n{all}{await errors}"); }
             all += line + "\n";
         }
 

@@ -12,7 +12,7 @@ namespace Quorate.TestKit;
 /// <summary>One server: the real binary in a process of its own, started with etcd's flags.</summary>
 public sealed class ServerProcess : IDisposable
 {
-    private const int LeastPort = 24_000;
+    private const int LeastPort = 24_001;
     private const int Blocks = 16;
     private const int Ports = 500; // In a block.
     private const int RecentLines = 40;
@@ -25,6 +25,9 @@ public sealed class ServerProcess : IDisposable
 
     private static readonly string[] DevPortNames =
         ["client", "peer", "redis", "kafka", "s3", "dynamodb", "amqp", "aws", "registry"];
+
+    // The default ports of the second member of "dev" that lie within the blocks. No block starts with one of them.
+    private static readonly int[] DefaultDevPorts = [24_566, 25_672, 26_379, 28_000, 28_081, 29_000, 29_092];
 
     private static int _lastPort;
 
@@ -102,6 +105,7 @@ public sealed class ServerProcess : IDisposable
         for (int i = 0; i < count;)
         {
             int port = ((IPEndPoint)Block.LocalEndpoint).Port + 1 + (int)((uint)Interlocked.Increment(ref _lastPort) % (Ports - 1));
+            if (DefaultDevPorts.Contains(port)) { continue; }
             try
             {
                 using var listener = new TcpListener(IPAddress.Loopback, port);

@@ -189,25 +189,26 @@ internal static class DevCommand
         DevAddresses addresses, LabExperiment experiment, DevScreen screen, StopSignals signals)
     {
         ExitCode outcome = ExitCode.Ok;
+        Task? starting = null;
         string directory = dataDir is null
             ? Directory.CreateTempSubdirectory("quorate-dev-").FullName
             : CreateDirectory(dataDir);
         try
         {
             using FileStream? turn = await DevPorts.TakeTurnAsync(signals.Token);
-            var remarks = new List<string>();
-            NodePorts[] ports = DevPorts.Choose(count, portOffset, dataDir is null ? null : directory, remarks);
-            foreach (string remark in remarks) { screen.Line(remark); }
+            using var held = new DevPorts();
+            NodePorts[] ports = held.Choose(count, portOffset, dataDir is null ? null : directory);
+            foreach (string remark in held.Remarks) { screen.Line(remark); }
             if (addresses.Warning is { } warning) { screen.Line(warning); }
             using var cluster =
-                new DevCluster(ports, directory, experiment, isDirect || count == 1, isTraced, addresses);
+                new DevCluster(ports, held, directory, experiment, isDirect || count == 1, isTraced, addresses);
             if (run is not null) { RunReplay.Check(run, new ProcessLab(cluster)); }
             long started = Stopwatch.GetTimestamp();
             screen.Line($"starting {count} {(count == 1 ? "member" : "members")}; data and logs: {directory}");
             try
             {
                 // The console opens meanwhile. Nobody can use it before its link is printed.
-                Task starting = cluster.StartAsync(StartTimeout, signals.Token);
+                starting = cluster.StartAsync(StartTimeout, signals.Token);
                 var processes = new ProcessLab(cluster);
                 var load = new ProcessLoad(processes);
                 using var keys = new KeyRelay(cluster);
@@ -244,7 +245,7 @@ internal static class DevCommand
         }
         finally
         {
-            if (dataDir is null) { RemoveDirectory(directory); }
+            if (dataDir is null) { RemoveDirectory(directory, keepsLogs: starting is { IsFaulted: true }); }
         }
     }
 
@@ -323,11 +324,15 @@ internal static class DevCommand
         }
     }
 
-    private static void RemoveDirectory(string path)
+    // The error of a failed start refers to the logs, so only the members' data is deleted then.
+    private static void RemoveDirectory(string path, bool keepsLogs)
     {
         try
         {
-            Directory.Delete(path, recursive: true);
+            foreach (string directory in keepsLogs ? Directory.GetDirectories(path) : [path])
+            {
+                Directory.Delete(directory, recursive: true);
+            }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

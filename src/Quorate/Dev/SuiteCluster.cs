@@ -25,15 +25,14 @@ internal sealed record SuiteCluster(int Members, int? PortOffset, string? DataDi
         using ScratchDirectory? scratch = DataDir is null ? new() : null;
         using var log = new LineLog([Console.OpenStandardError()], LogFormat.Logfmt, LogSeverity.Error);
         using var stop = new CancellationTokenSource();
-        List<HeldPort> held = [];
+        using var held = new DevPorts();
         List<(Task Ready, Task<ExitCode> Ended)> members = [];
         try
         {
             // Ports that are held from the moment of their choice need no turn.
             bool areFree = PortOffset is null && DataDir is null;
             using FileStream? turn = areFree && Platform.CanHoldPorts ? null : await DevPorts.TakeTurnAsync(stop.Token);
-            NodePorts[] ports =
-                areFree ? DevPorts.Hold(Members, held) : DevPorts.Choose(Members, PortOffset ?? 0, DataDir, []);
+            NodePorts[] ports = areFree ? held.ChooseAny(Members) : held.Choose(Members, PortOffset ?? 0, DataDir);
             for (int i = 0; i < Members; i++)
             {
                 members.Add(Start(SettingsOf(i, ports, scratch?.Root ?? DataDir!), isFirst: i == 0, log, stop.Token));
@@ -52,7 +51,6 @@ internal sealed record SuiteCluster(int Members, int? PortOffset, string? DataDi
         {
             await stop.CancelAsync();
             await Task.WhenAll(members.Select(static one => one.Ended));
-            held.ForEach(static port => port.Dispose());
         }
     }
 

@@ -13,20 +13,21 @@ internal sealed class DevCluster : IDisposable
 
     /// <summary>Prepares the nodes.</summary>
     /// <param name="ports">Where they are reached.</param>
+    /// <param name="held">Holds those ports, and provides further ones.</param>
     /// <param name="directory">For data and logs.</param>
     /// <param name="experiment">Needs ports of its own.</param>
     /// <param name="isDirect">There is nothing between them.</param>
     /// <param name="isTraced">They trace all requests.</param>
     /// <param name="addresses">Where their clients connect.</param>
     public DevCluster(
-        NodePorts[] ports, string directory, LabExperiment experiment, bool isDirect, bool isTraced,
+        NodePorts[] ports, DevPorts held, string directory, LabExperiment experiment, bool isDirect, bool isTraced,
         DevAddresses addresses)
     {
         string cluster = FoundersOf(ports);
         Nodes =
         [
             .. ports.Select((p, i) =>
-                new DevNode($"n{i + 1}", p, directory, cluster, experiment, isDirect, isTraced, addresses)),
+                new DevNode($"n{i + 1}", p, held, directory, cluster, experiment, isDirect, isTraced, addresses)),
         ];
         if (!isDirect) { Links = new PeerLinks([.. ports.Zip(Nodes, static (p, node) => (p.Peer, (Func<int>)(() => node.PeerPort)))], id => Array.FindIndex(Nodes, node => node.Id == id)); }
     }
@@ -68,9 +69,10 @@ internal sealed class DevCluster : IDisposable
             stop.ThrowIfCancellationRequested();
             if (Nodes.FirstOrDefault(n => n.ExitCode is not null) is { } ended)
             {
+                string reason = await ended.ExitReasonAsync();
                 throw new CliException(
                     ExitCode.Failed,
-                    $"{ended.Name} exited with code {ended.ExitCode}:\n{ended.LogTail()}\nIts log: {ended.LogPath}");
+                    $"{ended.Name} exited with code {ended.ExitCode}:\n{reason}\nIts log: {ended.LogPath}");
             }
 
             if (Stopwatch.GetElapsedTime(started) > timeout)

@@ -24,20 +24,21 @@ internal sealed partial class DevNode : IDisposable
     private readonly string[] _arguments;
     private readonly string _tokenFile;
     private readonly string _logPath;
-    private readonly HeldPort[] _ports;
-    private readonly Dictionary<string, HeldPort> _labPorts;
+    private readonly Dictionary<string, int> _labPorts;
     private readonly RpcClient _client;
     private readonly Way _answers = new();
     private readonly Relay _load;
     private Process? _process;
     private Process? _guard;
     private Task _asking = Task.CompletedTask;
+    private Task _logging = Task.CompletedTask;
+    private string? _startFailure;
     private volatile bool _hasLoggedReady;
 
     /// <summary>Prepares a node; <see cref="Start"/> runs it.</summary>
     public DevNode(
-        string name, NodePorts ports, string directory, string initialCluster, LabExperiment experiment, bool isDirect,
-        bool isTraced, DevAddresses addresses)
+        string name, NodePorts ports, DevPorts held, string directory, string initialCluster, LabExperiment experiment,
+        bool isDirect, bool isTraced, DevAddresses addresses)
     {
         Name = name;
         ClientUrl = $"http://127.0.0.1:{ports.Client}";
@@ -46,13 +47,9 @@ internal sealed partial class DevNode : IDisposable
         KindPorts = [.. DoorTable.Kinds.All.Zip(ports.Kinds)];
         (AwsPort, RegistryPort) = (ports.Aws, ports.Registry);
         Id = ClusterIdentity.MemberId([PeerUrl], Token);
-        (HeldPort peer, HeldPort admin) = (new(isDirect ? ports.Peer : 0), new()); // Nobody but us has to know them.
-        HeldPort[] known =
-            [new(ports.Client), new(ports.Aws), new(ports.Registry), .. ports.Kinds.Select(port => new HeldPort(port))];
-        _labPorts = experiment.Keyspaces.ToDictionary(static keyspace => keyspace, static _ => new HeldPort());
-        _ports = [.. known, .. _labPorts.Values, peer, admin];
-        PeerPort = peer.Number;
-        AdminUrl = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{admin.Number}");
+        _labPorts = experiment.Keyspaces.ToDictionary(static keyspace => keyspace, _ => held.HoldAny());
+        PeerPort = isDirect ? ports.Peer : held.HoldAny();
+        AdminUrl = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{held.HoldAny()}");
         _logPath = Path.Combine(directory, name + ".log");
         _tokenFile = Path.Combine(directory, name, DashboardSettings.TokenFile);
         _client = new RpcClient([new Uri(ClientUrl)], TimeSpan.FromMilliseconds(500));
@@ -63,7 +60,7 @@ internal sealed partial class DevNode : IDisposable
             "start", "--stop-with-stdin", "--lab", "--name", name, "--data-dir", Path.Combine(directory, name),
             .. addresses.ArgumentsOf(ports), "--initial-advertise-peer-urls", PeerUrl,
             .. _labPorts.SelectMany(one =>
-                new[] { "--keyspace-listen", $"{one.Key}={experiment.Scheme}://127.0.0.1:{one.Value.Number}" }),
+                new[] { "--keyspace-listen", $"{one.Key}={experiment.Scheme}://127.0.0.1:{one.Value}" }),
             "--listen-peer-urls", string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{PeerPort}"), "--listen-admin-urls", AdminUrl, "--admin-actions",
             "--initial-cluster", initialCluster, "--initial-cluster-token", Token, "--allow-reset",
             // Three nodes share a laptop's disk: a quarter of the usual log.
@@ -139,7 +136,7 @@ internal sealed partial class DevNode : IDisposable
     public static string PeerUrlOf(NodePorts ports) => $"http://127.0.0.1:{ports.Peer}";
 
     /// <summary>Where it serves a keyspace of the <see cref="LabExperiment"/>.</summary>
-    public Uri UrlOf(string keyspace) => new($"http://127.0.0.1:{_labPorts[keyspace].Number}");
+    public Uri UrlOf(string keyspace) => new($"http://127.0.0.1:{_labPorts[keyspace]}");
 
     /// <summary>Starts the process.</summary>
     public void Start()
@@ -163,12 +160,12 @@ internal sealed partial class DevNode : IDisposable
         }
 
         start.Environment.Remove("QUORATE_CONFIG");
-        _hasLoggedReady = false;
+        (_hasLoggedReady, _startFailure) = (false, null);
         Process process = Process.Start(start)!;
         _process = process; // The one before is not disposed of: other threads may be asking whether it runs.
         // Unbuffered: people read it while the node runs, and after it died.
         var log = new FileStream(_logPath, FileMode.Append, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0);
-        _ = CopyAsync(process, log);
+        _logging = CopyAsync(process, log);
         if (SyncDelay > 0) { SlowDisk(SyncDelay); }
         if (ClockAhead != 0) { TurnClock(ClockAhead); }
     }
@@ -306,13 +303,16 @@ internal sealed partial class DevNode : IDisposable
         }
     }
 
-    /// <summary>Last lines of its log, for when it fails to start.</summary>
-    public string LogTail()
+    /// <summary>Returns why a member has exited during its start: the error, or else the end of its log.</summary>
+    public async Task<string> ExitReasonAsync()
     {
+        await _logging;
+        if (_startFailure is not null) { return _startFailure; }
         try
         {
             using var reader = new StreamReader(new FileStream(_logPath, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
-            return string.Join('\n', reader.ReadToEnd().Split('\n', StringSplitOptions.RemoveEmptyEntries).TakeLast(5));
+            string log = await reader.ReadToEndAsync();
+            return string.Join('\n', log.Split('\n', StringSplitOptions.RemoveEmptyEntries).TakeLast(5));
         }
         catch (IOException)
         {
@@ -323,7 +323,6 @@ internal sealed partial class DevNode : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        foreach (HeldPort port in _ports) { port.Dispose(); }
         _load.Dispose();
         _process?.Dispose();
         _client.Dispose();
@@ -397,6 +396,7 @@ internal sealed partial class DevNode : IDisposable
                 while (await process.StandardError.ReadLineAsync() is { } line)
                 {
                     if (line.Contains(" event=ready ", StringComparison.Ordinal)) { _hasLoggedReady = true; }
+                    if (line.Contains(" event=start-failed ", StringComparison.Ordinal)) { _startFailure = line; }
                     Append(log, line);
                 }
             }

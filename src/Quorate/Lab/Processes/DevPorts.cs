@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Doors;
 using Quorate.Doors.Aws;
+using Quorate.Doors.Host;
 using Quorate.Doors.Kinds;
 using Quorate.Settings;
 
@@ -21,7 +22,11 @@ internal readonly record struct NodePorts(
     int Client, int Peer, ImmutableArray<int> Kinds, int Aws = 0, int Registry = 0);
 
 /// <summary>Chooses ports: the usual ones of etcd's examples, or free ones where those are taken.</summary>
-internal static class DevPorts
+/// <remarks>
+/// It holds each port from its choice on. Many lie in the ephemeral range, so the kernel could otherwise assign them to
+/// another socket, also to one of this process, before their member listens.
+/// </remarks>
+internal sealed class DevPorts : IDisposable
 {
     /// <summary>The largest <c>--port-offset</c>. It leaves all ports of the first node valid.</summary>
     public const int MaxOffset = 50_000;
@@ -29,6 +34,12 @@ internal static class DevPorts
     private const string FileName = "dev.json";
 
     private static readonly TimeSpan LongestTurn = TimeSpan.FromSeconds(20);
+
+    private readonly Dictionary<int, HeldPort> _held = [];
+    private readonly List<string> _remarks = [];
+
+    /// <summary>A sentence for each chosen port that is not the usual one.</summary>
+    public IReadOnlyList<string> Remarks => _remarks;
 
     /// <summary>Two that start together would find the same ports free: one waits until the nodes of the other listen, which releases what this gives. Null: that took too long.</summary>
     public static async Task<FileStream?> TakeTurnAsync(CancellationToken stop)
@@ -57,11 +68,9 @@ internal static class DevPorts
     /// <param name="nodes">How many nodes.</param>
     /// <param name="portOffset">Added to all default ports.</param>
     /// <param name="directory">A directory that outlives this run, or null. Its ports are kept: the ids of the members come from them.</param>
-    /// <param name="remarks">Gets a sentence for each port that is not the usual one.</param>
     /// <exception cref="CliException">The directory's ports are taken, or it was made for another number of nodes.</exception>
-    public static NodePorts[] Choose(int nodes, int portOffset, string? directory, List<string> remarks)
+    public NodePorts[] Choose(int nodes, int portOffset, string? directory)
     {
-        var used = new HashSet<int>();
         if (directory is not null && Kept(directory) is { } kept)
         {
             if (kept.Length != nodes)
@@ -71,51 +80,38 @@ internal static class DevPorts
                     $"{directory} holds a cluster of another size; use --members {kept.Length}, or another directory.");
             }
 
-            // The ids of the members do not come from this one, and the first release wrote none.
-            kept =
-            [
-                .. kept.Select((p, i) => p with
-                {
-                    Kinds = KindPorts(portOffset + Offset(i), p.Kinds, used, remarks),
-                    Aws = FreeOr(p.Aws > 0 ? p.Aws : AwsDoor.Scheme.UsualPort + portOffset + Offset(i), used, remarks),
-                    Registry = FreeOr(
-                        p.Registry > 0 ? p.Registry : DoorTable.RegistryScheme.UsualPort + portOffset + Offset(i),
-                        used, remarks),
-                }),
-            ];
-            int[] taken = [.. kept.SelectMany(p => new[] { p.Client, p.Peer }).Where(p => !IsFree(p))];
-            return taken.Length == 0 ? kept : throw new CliException(
-                ExitCode.Precondition,
-                $"the cluster in {directory} uses port {string.Join(", ", taken)}, which another program has taken; "
-                + "free the port or use another directory.");
+            int[] taken = [.. kept.SelectMany(p => new[] { p.Client, p.Peer }).Where(p => !TryHold(p))];
+            if (taken.Length > 0)
+            {
+                throw new CliException(
+                    ExitCode.Precondition,
+                    $"the cluster in {directory} uses port {string.Join(", ", taken)}, which another program has "
+                    + "taken; free the port or use another directory.");
+            }
+
+            return [.. kept.Select((p, i) => WithProtocolPorts(p, portOffset + Offset(i)))];
         }
 
         NodePorts[] ports = [.. Enumerable.Range(0, nodes).Select(i =>
         {
             int offset = portOffset + Offset(i);
-            return new NodePorts(
-                FreeOr(2379 + offset, used, remarks), FreeOr(2380 + offset, used, remarks),
-                KindPorts(offset, kept: [], used, remarks), FreeOr(AwsDoor.Scheme.UsualPort + offset, used, remarks),
-                FreeOr(DoorTable.RegistryScheme.UsualPort + offset, used, remarks));
+            return WithProtocolPorts(new(HoldOrReplace(2379 + offset), HoldOrReplace(2380 + offset), []), offset);
         })];
         if (directory is not null) { Keep(directory, ports); }
         return ports;
     }
 
-    /// <summary>Lets the system choose all ports, and adds them to those that the caller holds.</summary>
-    public static NodePorts[] Hold(int nodes, List<HeldPort> held)
-    {
-        return
-        [
-            .. Enumerable.Range(0, nodes).Select(_ =>
-                new NodePorts(Next(), Next(), [.. DoorTable.Kinds.All.Select(_ => Next())], Next(), Next())),
-        ];
+    /// <summary>Lets the system choose all ports.</summary>
+    public NodePorts[] ChooseAny(int nodes) =>
+    [
+        .. Enumerable.Range(0, nodes).Select(_ =>
+            new NodePorts(HoldAny(), HoldAny(), [.. DoorTable.Kinds.All.Select(_ => HoldAny())], HoldAny(), HoldAny())),
+    ];
 
-        int Next()
-        {
-            held.Add(new());
-            return held.Count(one => one.Number == held[^1].Number) == 1 ? held[^1].Number : Next();
-        }
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        foreach (HeldPort port in _held.Values) { port.Dispose(); }
     }
 
     /// <summary>Where the dashboard listens: beside etcd's ports, or 0, for a free one.</summary>
@@ -124,23 +120,45 @@ internal static class DevPorts
     // 2379, 22379, 32379, ... as in etcd's Procfile.
     private static int Offset(int node) => node == 0 ? 0 : (node + 1) * 10_000;
 
-    private static ImmutableArray<int> KindPorts(
-        int offset, ImmutableArray<int> kept, HashSet<int> used, List<string> remarks) =>
-    [
-        .. DoorTable.Kinds.All.Select((kind, i) =>
-            FreeOr(kept.ElementAtOrDefault(i) > 0 ? kept[i] : kind.Schemes[0].UsualPort + offset, used, remarks)),
-    ];
-
-    private static int FreeOr(int usual, HashSet<int> used, List<string> remarks)
+    // These ports may change, because member IDs do not depend on them. The first release stored none of them.
+    private NodePorts WithProtocolPorts(NodePorts node, int offset)
     {
-        if (usual <= 65535 && IsFree(usual) && used.Add(usual)) { return usual; }
+        return node with
+        {
+            Kinds = [.. DoorTable.Kinds.All.Select((kind, i) => Of(kind.Schemes[0], node.Kinds.ElementAtOrDefault(i)))],
+            Aws = Of(AwsDoor.Scheme, node.Aws),
+            Registry = Of(DoorTable.RegistryScheme, node.Registry),
+        };
+
+        int Of(UrlScheme scheme, int kept) => HoldOrReplace(kept > 0 ? kept : scheme.UsualPort + offset);
+    }
+
+    private int HoldOrReplace(int usual)
+    {
+        if (usual > IPEndPoint.MaxPort) { return HoldAny(); }
+        if (TryHold(usual)) { return usual; }
+        int port = HoldAny();
+        _remarks.Add(string.Create(CultureInfo.InvariantCulture, $"port {usual} is taken, using {port}"));
+        return port;
+    }
+
+    // The port is held before it is probed, so that the kernel cannot assign it in between.
+    private bool TryHold(int number)
+    {
+        var port = new HeldPort(number);
+        if (IsFree(number) && _held.TryAdd(number, port)) { return true; }
+        port.Dispose();
+        return false;
+    }
+
+    /// <summary>Holds a port that the system chooses, and that differs from all earlier ones.</summary>
+    public int HoldAny()
+    {
         while (true)
         {
-            using var free = new HeldPort();
-            int port = free.Number;
-            if (!used.Add(port)) { continue; }
-            if (usual <= 65535) { remarks.Add(string.Create(CultureInfo.InvariantCulture, $"port {usual} is taken, using {port}")); }
-            return port;
+            var port = new HeldPort();
+            if (_held.TryAdd(port.Number, port)) { return port.Number; }
+            port.Dispose();
         }
     }
 
