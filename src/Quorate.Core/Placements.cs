@@ -128,6 +128,21 @@ public sealed record ShardPlacements(ShardId Shard, ImmutableArray<Placement> Wa
 
     /// <summary>What is wanted of a replica; null of one that is not listed, or not any more.</summary>
     public ReplicaPart? PartOf(ReplicaId replica) => Wanted.Where(placement => placement.Replica == replica).Select(static placement => (ReplicaPart?)placement.Part).FirstOrDefault();
+
+    /// <summary>
+    /// The voters with which the group began, until its first report; else empty. Replicas that were placed since then
+    /// may be empty, so they do not count toward its quorum.
+    /// </summary>
+    public ImmutableArray<Placement> UnreportedVoters(KeyspaceList keyspaces)
+    {
+        ArgumentNullException.ThrowIfNull(keyspaces);
+        ImmutableArray<ReplicaPlace> initial = Members.IsEmpty ? keyspaces.Find(Shard)?.VotersOf(Shard) ?? [] : [];
+
+        // A group that is older than the map may have replaced its initial voters.
+        return initial.All(voter => PartOf(voter.Replica) is not null)
+            ? [.. initial.Select(static voter => new Placement(voter.Replica, voter.Node, ReplicaPart.Voter))]
+            : [];
+    }
 }
 
 /// <summary>Where the replicas of all shards are to be. Immutable: any thread.</summary>

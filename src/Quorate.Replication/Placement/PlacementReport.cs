@@ -93,8 +93,7 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
         int full = Nodes.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving });
         foreach (ShardPlacements shard in Table.All)
         {
-            // Of a new group nobody has told yet: it begins as it is wanted.
-            ImmutableArray<Placement> members = shard.Members.IsEmpty ? [.. shard.Wanted.Where(static placement => placement.Part != ReplicaPart.None)] : shard.Members;
+            ImmutableArray<Placement> members = shard.Members.IsEmpty ? BeforeFirstReport(shard) : shard.Members;
             NodeId[] voters = [.. members.Where(static member => member.Part == ReplicaPart.Voter).Select(static member => member.Node)];
             int heard = voters.Count(there.Contains);
             var group = new PlacedGroup(
@@ -170,6 +169,11 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
 
         return [.. planned.Wanted.Select(static placement => placement.Node).Order()];
     }
+
+    private ImmutableArray<Placement> BeforeFirstReport(ShardPlacements shard) =>
+        shard.UnreportedVoters(Keyspaces) is { IsEmpty: false } voters
+            ? [.. voters, .. shard.Wanted.Where(static one => one.Part == ReplicaPart.Learner)]
+            : [.. shard.Wanted.Where(static one => one.Part != ReplicaPart.None)];
 
     // A site adds no redundancy while it is filling, or while it waits for its move to a member of its own.
     private PlacedGroup AsSite(PlacedGroup group, KeyspaceSite site)

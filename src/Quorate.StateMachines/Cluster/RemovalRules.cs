@@ -67,12 +67,10 @@ internal static class RemovalRules
     {
         SortedSet<NodeId> all = [.. members.Select(static member => member.Node)];
         SortedSet<NodeId> heard = [.. members.Where(static member => member.IsHeard).Select(static member => member.Node)];
-        return table.All.Where(shard => IsNeededBy(shard) || IsOnlyInitialVoter(shard));
+        return table.All.Where(shard => IsNeededBy(shard) || IsNeededAmong(shard.UnreportedVoters(keyspaces)));
 
-        // If the cluster has grown before a group's first report, the wanted replicas may all be empty.
-        bool IsOnlyInitialVoter(ShardPlacements shard) =>
-            shard.Members.IsEmpty && keyspaces.Find(shard.Shard)?.VotersOf(shard.Shard) is [var only]
-            && only.Node == node && shard.PartOf(only.Replica) is not null;
+        bool IsNeededAmong(ImmutableArray<Placement> voters) =>
+            voters.Any(voter => voter.Node == node) && !(AreEnough(voters, NodeId.None) && AreEnough(voters, node));
 
         // The group is somewhere between what it has told and what is wanted: who is to get a copy may be its only voter by now, also if that was called off since. Of a new group nobody has
         // told yet.

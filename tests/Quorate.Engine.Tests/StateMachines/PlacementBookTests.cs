@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Fixtures;
+using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.KeyValue;
 using Xunit;
@@ -237,6 +238,31 @@ public sealed class PlacementBookTests
         Assert.Equal(KvRefusal.None, Removal(1, 2, 3));
 
         void ReportAsWanted() => Change(new PlacementChange.Report(new(2), Shard(2).WantedAt, Shard(2).Wanted, new(9)));
+    }
+
+    [Fact]
+    public void Replicas_that_were_placed_before_the_first_report_do_not_count_toward_the_quorum()
+    {
+        Change(new PlacementChange.Cluster(Cluster(1, 2), Begins: true));
+        MemberRecord[] records = [.. Five.Select(static id => new MemberRecord(id, "n", [$"http://n{id}:1"], []))];
+        Apply(new KvCommand.MemberSeed([.. records]), Cluster(1, 2));
+        foreach (ulong id in Five) { Apply(new KvCommand.MemberPublish(id, $"n{id}", []), Cluster(1, 2)); }
+        Create("a", Cluster(1, 2));
+        Change(new PlacementChange.Cluster(Cluster(Five), Begins: false));
+        Assert.Equal((KvRefusal.Unhealthy, false), WithDead(1));
+        Assert.Equal((KvRefusal.None, true), WithDead(3));
+
+        Change(new PlacementChange.Report(new(2), Shard(2).WantedAt, Shard(2).Wanted, new(9)));
+        Assert.Equal((KvRefusal.None, true), WithDead(1));
+
+        (KvRefusal Removal, bool HasQuorum) WithDead(ulong dead)
+        {
+            IEnumerable<NodeFacts> members = Five.Select(id =>
+                new NodeFacts(new MemberTraits(new(id), "", 1)) { IsVoter = true, Silence = id == dead ? 60_000 : 0 });
+            var report = new PlacementReport(_machine.Placements!, [.. members]) { Keyspaces = _machine.Keyspaces };
+            PlacedGroup group = report.Groups().Single(static one => one.Shard.Shard.Value == 2);
+            return (RemovalOfFive(dead, dead), group.HasMajority);
+        }
     }
 
     // Goal: as long as the map does not say where replicas are, nothing is written that an older build would not know.
