@@ -14,6 +14,24 @@ internal class SkippingClock : MemberClock
 
     private TimeSpan Now => GetElapsedTime(0);
 
+    /// <summary>Moves the clocks of a cluster's members ahead, after its shards' clocks have advanced.</summary>
+    /// <param name="clocks">The members' clocks.</param>
+    /// <param name="time">The time to skip.</param>
+    /// <param name="waitForShards">Completes when every shard has applied an entry with the new date.</param>
+    public static async Task SkipAsync(SkippingClock[] clocks, TimeSpan time, Func<Task> waitForShards)
+    {
+        foreach (SkippingClock clock in clocks) { clock.IsSkipping = true; }
+        try
+        {
+            foreach (SkippingClock clock in clocks) { clock.Skip(time); }
+            await waitForShards().ConfigureAwait(false);
+        }
+        finally
+        {
+            foreach (SkippingClock clock in clocks) { clock.IsSkipping = false; }
+        }
+    }
+
     /// <summary>
     /// Moves the clock ahead. Each timer that becomes due fires on the thread pool. A periodic one fires once, as it
     /// does after a pause of the process.

@@ -6,6 +6,7 @@ using Quorate.Doors;
 using Quorate.Doors.Aws;
 using Quorate.Doors.Host;
 using Quorate.Doors.Kinds;
+using Quorate.Node;
 using Quorate.Raft;
 using Quorate.Settings;
 
@@ -248,8 +249,8 @@ public sealed class TestCluster : IAsyncDisposable
         await WaitForTimersAsync([]).ConfigureAwait(false);
         Dictionary<TestNode, long> later = _nodes.ToDictionary(
             static node => node, node => (node.Runtime?.AgreedTime + time)?.ToUnixTimeMilliseconds() ?? 0);
-        foreach (TestNode node in _nodes) { node.Time.Skip(time); }
-        await WaitForTimersAsync(later).ConfigureAwait(false);
+        await SkippingClock.SkipAsync(
+            [.. _nodes.Select(static node => node.Time)], time, () => WaitForTimersAsync(later)).ConfigureAwait(false);
 
         async Task WaitForTimersAsync(Dictionary<TestNode, long> dates)
         {
@@ -286,6 +287,8 @@ public sealed class TestCluster : IAsyncDisposable
 
     /// <summary>Stops all nodes immediately and deletes their data. It is safe to call more than once.</summary>
     public ValueTask DisposeAsync() => new(_end.Value);
+
+    internal TestNode NodeAt(int node) => _nodes[Checked(node)];
 
     private async Task EndAsync()
     {

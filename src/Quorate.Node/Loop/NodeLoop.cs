@@ -71,6 +71,8 @@ internal sealed class NodeLoop : INodeHost
 
     long INodeHost.SkippedMilliseconds => _loops.SkippedMilliseconds;
 
+    bool INodeHost.IsSkipping => _loops.IsSkipping;
+
     private bool MayPostpone => _jobTicks == 0 && _loop.IsDormant;
 
     public void Prepare(ShardLoop loop)

@@ -38,6 +38,8 @@ internal sealed class NodeLoops : IPeerReceiver
 
     public long SkippedMilliseconds => _time.SkippedMilliseconds - _skippedAtStart;
 
+    public bool IsSkipping => _time.IsSkipping;
+
     public NodeCore Core { get; private set; } = null!; // These four are set before any thread starts.
 
     public PeerNetwork Network { get; private set; } = null!;

@@ -19,6 +19,9 @@ public interface INodeHost
     /// <summary>The time that a test has skipped since the node started.</summary>
     long SkippedMilliseconds => 0;
 
+    /// <summary>True while a test moves the date by a time that the shards' clocks have already counted.</summary>
+    bool IsSkipping => false;
+
     /// <summary>Sends a frame to a peer: in order while a connection lasts, or not at all.</summary>
     /// <param name="to">The peer.</param>
     /// <param name="frame">It is copied before this returns.</param>

@@ -47,7 +47,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     /// For how many milliseconds the clock may have stood still since the last entry. A new leader knows no limit.
     /// </summary>
     public long Outage => !machine.CountsOutages || replica.Loop.Level < FeatureLevel.FifthRelease ? 0
-        : _lastProposal.Term != replica.Term ? long.MaxValue
+        : _lastProposal.Term != replica.Term ? (replica.Loop.Host.IsSkipping ? 0 : long.MaxValue)
         : Missed - _lastProposal.Missed is > MinPause and long pause ? pause
         : 0;
 
@@ -91,7 +91,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
         if (clock < until) { _ledTicks += (until - clock + TickMilliseconds - 1) / TickMilliseconds; }
 
         // An entry takes both times to the machine, and to the next leader.
-        WantsEntry |= Applied < until || LastStamp.UnixMilliseconds < date;
+        WantsEntry |= Applied < until || replica.EntryMilliseconds < date;
         return !WantsEntry && replica.Applied >= _timerIndex && !(machine.NextDeadline <= clock - TickMilliseconds);
     }
 

@@ -184,11 +184,13 @@ public sealed class AgeingTests : IAsyncDisposable
         await OnLeadersAsync(shards, (core, shard) =>
             core.ClockOf(shard) is { } now && until.TryAdd(shard, now + (long)time.TotalMilliseconds));
         await OnLeadersAsync(shards, (core, shard) => core.PassTime(shard, until[shard], date: 0));
-        _clock.Skip(time);
-        DateTimeOffset date = _clock.GetUtcNow();
-        await Eventually.TrueAsync(() => Nodes.All(node => node.AgreedTime >= date));
-        await OnLeadersAsync(
-            shards, (core, shard) => core.PassTime(shard, until[shard], date.ToUnixTimeMilliseconds()));
+        await SkippingClock.SkipAsync([_clock], time, async () =>
+        {
+            DateTimeOffset date = _clock.GetUtcNow();
+            await Eventually.TrueAsync(() => Nodes.All(node => node.AgreedTime >= date));
+            await OnLeadersAsync(
+                shards, (core, shard) => core.PassTime(shard, until[shard], date.ToUnixTimeMilliseconds()));
+        });
         AssertNoErrors();
     }
 
