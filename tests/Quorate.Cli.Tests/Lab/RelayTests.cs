@@ -13,6 +13,14 @@ namespace Quorate.Cli.Tests.Lab;
 /// <summary>What stands between the nodes of <c>dev</c>, with the links of real nodes and with plain sockets.</summary>
 public sealed class RelayTests
 {
+    [Fact]
+    public void The_error_for_a_taken_port_names_it()
+    {
+        using var first = new Relay(0, static () => 0, static _ => null);
+        CliException error = Assert.Throws<CliException>(() => new Relay(first.Port, static () => 0, static _ => null));
+        Assert.Contains($"port {first.Port}:", error.Message, StringComparison.Ordinal);
+    }
+
     // Goal: whatever happens to a link, no byte is missing, doubled or out of place. Method: streams both ways, while the link is cut, slowed and mended at random.
     [Fact]
     public async Task A_stream_through_cuts_comes_whole()

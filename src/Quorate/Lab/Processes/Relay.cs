@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Quorate.Cli;
 
 namespace Quorate.Lab.Processes;
 
@@ -23,13 +24,22 @@ internal sealed class Relay : IDisposable
     /// <param name="port">Of this machine; 0: a free one.</param>
     /// <param name="called">The port of the node, now: it may have another one when it starts again.</param>
     /// <param name="recognizer">Whose link a connection is.</param>
-    /// <exception cref="SocketException">The port is taken.</exception>
+    /// <exception cref="CliException">The port is taken.</exception>
     public Relay(int port, Func<int> called, Recognizer recognizer)
     {
         _called = called;
         _recognizer = recognizer;
-        _listener.Bind(new IPEndPoint(IPAddress.Loopback, port));
-        _listener.Listen(128);
+        try
+        {
+            _listener.Bind(new IPEndPoint(IPAddress.Loopback, port));
+            _listener.Listen(128);
+        }
+        catch (SocketException e)
+        {
+            _listener.Dispose();
+            throw new CliException(ExitCode.Precondition, $"cannot listen on port {port}: {e.Message}", e);
+        }
+
         Port = ((IPEndPoint)_listener.LocalEndPoint!).Port;
         Start(AcceptAll, "quorate-lab-accept");
     }
