@@ -6,7 +6,6 @@ using Quorate.Doors;
 using Quorate.Doors.Aws;
 using Quorate.Doors.Host;
 using Quorate.Doors.Kinds;
-using Quorate.Node;
 using Quorate.Raft;
 using Quorate.Settings;
 
@@ -27,6 +26,7 @@ public sealed class TestCluster : IAsyncDisposable
     private readonly NodeLinks _links;
     private readonly NodePlace[] _places;
     private readonly TestNode[] _nodes;
+    private readonly ClusterTime _time;
     private readonly List<QuorateClient> _clients = [];
     private readonly Lazy<Task> _end;
 
@@ -42,6 +42,7 @@ public sealed class TestCluster : IAsyncDisposable
         {
             SkipsSync = options.InMemory && Platform.MemoryDirectory is null,
         })];
+        _time = new ClusterTime(_nodes, FindLeader, ReachesQuorum);
         Client = NewClient(Endpoints);
         _end = new Lazy<Task>(EndAsync);
     }
@@ -231,40 +232,32 @@ public sealed class TestCluster : IAsyncDisposable
     /// DynamoDB items expire within seconds, and S3's retention periods and lifecycle rules see the new date. Each
     /// timer of a node that becomes due fires once.
     /// </summary>
+    /// <remarks>
+    /// Concurrent calls run in turn. If a call is cancelled or times out after it has begun to move the clocks, the
+    /// whole time still passes once the cluster has a quorum.
+    /// </remarks>
     /// <exception cref="TimeoutException">
     /// There was no leader for two minutes. The message contains the nodes' logs.
     /// </exception>
     public async Task PassTimeAsync(TimeSpan time, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(time, TimeSpan.Zero);
-        var clocks = new Dictionary<ShardId, long>();
-        foreach (ShardId shard in _nodes.SelectMany(static node => node.Shards).Distinct().ToArray())
+        using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task skip = _time.SkipAsync(time, abandoned.Token);
+        try
         {
-            long? now = null;
-            await UntilAsync(async () => (now = await FirstAsync(node => node.ClockOfAsync(shard)).ConfigureAwait(false)) is not null, $"a leader of {shard}", cancellationToken).ConfigureAwait(false);
-            clocks[shard] = now!.Value + (long)time.TotalMilliseconds;
-        }
-
-        // The date moves last: work that begins when it jumps must find the shards' clocks advanced.
-        await WaitForTimersAsync([]).ConfigureAwait(false);
-        Dictionary<TestNode, long> later = _nodes.ToDictionary(
-            static node => node, node => (node.Runtime?.AgreedTime + time)?.ToUnixTimeMilliseconds() ?? 0);
-        await SkippingClock.SkipAsync(
-            [.. _nodes.Select(static node => node.Time)], time, () => WaitForTimersAsync(later)).ConfigureAwait(false);
-
-        async Task WaitForTimersAsync(Dictionary<TestNode, long> dates)
-        {
-            foreach ((ShardId shard, long until) in clocks)
+            while (!skip.IsCompleted)
             {
-                await UntilAsync(
-                    async () => await FirstAsync<bool>(IsDoneAsync).ConfigureAwait(false) is not null,
-                    "due timers to fire", cancellationToken).ConfigureAwait(false);
-
-                async Task<bool?> IsDoneAsync(TestNode node) =>
-                    await node.PassTimeAsync(shard, until, dates.GetValueOrDefault(node)).ConfigureAwait(false)
-                        ? true
-                        : null;
+                string step = _time.Awaited;
+                await UntilAsync(() => skip.IsCompleted || _time.Awaited != step, step, cancellationToken)
+                    .ConfigureAwait(false);
             }
+
+            await skip.ConfigureAwait(false);
+        }
+        finally
+        {
+            await abandoned.CancelAsync().ConfigureAwait(false);
         }
     }
 
@@ -298,6 +291,7 @@ public sealed class TestCluster : IAsyncDisposable
             _clients.Clear();
         }
 
+        _time.Close();
         _links.Heal(); // Nobody waits for a link.
         await Task.WhenAll(_nodes.Select(static node => node.DisposeAsync().AsTask())).ConfigureAwait(false);
         _folder.Dispose();
@@ -390,32 +384,21 @@ public sealed class TestCluster : IAsyncDisposable
         (int Node, Term Term)? best = null;
         for (int i = 0; i < _nodes.Length; i++)
         {
-            int node = i;
-            int reached = Enumerable.Range(0, _nodes.Length).Count(other => _nodes[other].IsUp && _links.AreJoined(node, other));
-            if (reached <= _nodes.Length / 2 || !_nodes[i].IsUp || _nodes[i].Runtime?.StatusOf(ShardId.First) is not { Role: Role.Leader, Term: var term }) { continue; }
+            if (!ReachesQuorum(i)) { continue; }
+            if (_nodes[i].Runtime?.StatusOf(ShardId.First) is not { Role: Role.Leader, Term: var term }) { continue; }
             if (best is null || term > best.Value.Term) { best = (i, term); }
         }
 
         return best?.Node;
     }
 
-    private async Task<T?> FirstAsync<T>(Func<TestNode, Task<T?>> ask)
-        where T : struct
-    {
-        foreach (TestNode node in _nodes)
-        {
-            if (await ask(node).ConfigureAwait(false) is { } answer) { return answer; }
-        }
+    private bool ReachesQuorum(int node) => _nodes[node].IsUp
+        && _nodes.Where((other, number) => other.IsUp && _links.AreJoined(node, number)).Count() > _nodes.Length / 2;
 
-        return null;
-    }
-
-    private Task UntilAsync(Func<bool> condition, string what, CancellationToken cancellationToken) => UntilAsync(() => Task.FromResult(condition()), what, cancellationToken);
-
-    private async Task UntilAsync(Func<Task<bool>> condition, string what, CancellationToken cancellationToken)
+    private async Task UntilAsync(Func<bool> condition, string what, CancellationToken cancellationToken)
     {
         long start = Stopwatch.GetTimestamp();
-        while (!await condition().ConfigureAwait(false))
+        while (!condition())
         {
             if (Stopwatch.GetElapsedTime(start) > Patience)
             {

@@ -165,13 +165,14 @@ internal sealed class TestNode(ServerSettings settings, IReadOnlyList<DoorPlace>
 
     private async Task<T?> CallAsync<T>(Func<NodeCore, T> function)
     {
+        if (Runtime is not { } runtime) { return default; }
         try
         {
-            return await Runtime!.CallAsync(function).ConfigureAwait(false);
+            return await runtime.CallAsync(function).WaitAsync(TimeSpan.FromSeconds(1)).ConfigureAwait(false);
         }
-        catch (OperationCanceledException)
+        catch (Exception e) when (e is OperationCanceledException or TimeoutException)
         {
-            return default; // It went down meanwhile.
+            return default; // It has stopped or paused meanwhile. The caller asks again.
         }
     }
 

@@ -11,8 +11,10 @@ public sealed class QueueTimeTests
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    [Fact]
-    public async Task A_new_leader_does_not_count_passed_time_as_an_outage()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_new_leader_does_not_count_passed_time_as_an_outage(bool cancels)
     {
         await using TestCluster cluster =
             await TestCluster.StartAsync(new() { Amqp = true, Output = ErrorWatch.Current.Read }, Stop);
@@ -21,12 +23,24 @@ public sealed class QueueTimeTests
         int leader = await FindLeaderAsync(cluster);
 
         // The timer fires when the date jumps, which is after the shard's clock has advanced.
-        await using (cluster.NodeAt(0).Time.CreateTimer(
-            _ => cluster.Isolate(leader), null, TimeSpan.FromMinutes(59), Timeout.InfiniteTimeSpan))
+        using var caller = CancellationTokenSource.CreateLinkedTokenSource(Stop);
+        var isolated = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using ITimer jump = cluster.NodeAt(0).Time.CreateTimer(_ =>
         {
-            await cluster.PassTimeAsync(TimeSpan.FromHours(1), Stop);
+            cluster.Isolate(leader);
+            if (cancels) { caller.Cancel(); }
+            isolated.SetResult();
+        }, null, TimeSpan.FromMinutes(59), Timeout.InfiniteTimeSpan);
+        try
+        {
+            await cluster.PassTimeAsync(TimeSpan.FromHours(1), caller.Token);
+        }
+        catch (OperationCanceledException) when (cancels)
+        {
+            await cluster.PassTimeAsync(TimeSpan.Zero, Stop); // It waits for the cancelled call's skip.
         }
 
+        await isolated.Task.WaitAsync(Eventually.Deadline, Stop);
         cluster.Heal();
         Assert.Contains("kept", await ReceiveAsync(seconds: 20), StringComparison.Ordinal);
 
