@@ -64,9 +64,10 @@ public sealed partial class NodeRuntime
         _directoryChecks = Supervisor.Every("directory-watch", TimeSpan.FromSeconds(1), _directory.Look);
     }
 
-    // Final. Any thread. From the first line on nothing is acknowledged and nothing is sent.
+    // Final. Any thread. Once the loops halt, nothing is acknowledged and nothing is sent.
     private void Fail(Exception cause)
     {
+        Supervisor.Dispose();
         _loops.Halt();
         if (Interlocked.Exchange(ref _isFailing, 1) != 0) { return; }
         var error = new FatalError(cause);

@@ -100,6 +100,7 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
     public TimeSpan Report(string name, Exception failure, string subject = "-")
     {
         ArgumentNullException.ThrowIfNull(failure);
+        if (_isDisposed && this != None && failure is OperationCanceledException) { return MinPause; }
         TimeSpan pause = MaxPause;
         try
         {
@@ -121,6 +122,7 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
     }
 
     /// <summary>Restarts nothing from now on.</summary>
+    /// <remarks>A node that ends cancels its tasks' calls, so a cancellation no longer counts as a failure.</remarks>
     public void Dispose() => _isDisposed = true;
 
     private TimeSpan Count(string name, Exception failure)

@@ -1,4 +1,5 @@
 using Quorate.Fixtures;
+using Quorate.Node;
 using Quorate.Node.Health;
 using Xunit;
 
@@ -60,6 +61,25 @@ public sealed class SupervisorTests
         await stop.CancelAsync();
         await Task.WhenAll(stopped, timedOut);
         Assert.Equal("timed-out", Assert.Single(supervisor.Failures).Name);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [ExpectsErrors("fatal")]
+    public async Task A_call_that_the_end_of_the_node_cancels_is_not_a_failure(bool isFatal)
+    {
+        using var nodes = new Nodes(1);
+        NodeRuntime node = nodes.Start(1);
+        if (isFatal) { _ = node.CallAsync<bool>(static _ => throw new InvalidOperationException("planted")); }
+        await (isFatal ? node.Fatal : node.StopAsync()).WaitAsync(Eventually.Deadline);
+
+        Task watch = node.Supervisor.RunAsync("watch", () => node.LearnGivenUpAsync(node.Node, []));
+        Assert.Empty(node.Supervisor.Failures);
+        await watch.WaitAsync(Eventually.Deadline);
+
+        await node.Supervisor.RunAsync("defect", static () => throw new IOException()).WaitAsync(Eventually.Deadline);
+        Assert.Equal("defect", Assert.Single(node.Supervisor.Failures).Name);
     }
 
     [Fact]
