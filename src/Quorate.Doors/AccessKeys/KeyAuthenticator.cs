@@ -77,7 +77,7 @@ internal abstract class KeyAuthenticator(string door, KeyspaceHandle keyspace, I
     protected ValueTask<KvUser?> RecognizeAsync(
         Passwords passwords, LoginCandidates users, string name, string password, CancellationToken stop) =>
         keyspace.Audit.WatchLoginAsync(
-            passwords.Recognize(users, new(keyspace.Name, name, password), PasswordForm.DefaultCost, stop),
+            passwords.Recognize(users, new(keyspace.Name, name, password), keyspace.PasswordCost, stop),
             door, keyspace.Name, name, client.ToString());
 
     /// <summary>Records a login, unless the connection's previous one has used the same key.</summary>

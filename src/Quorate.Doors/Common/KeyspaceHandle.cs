@@ -38,6 +38,9 @@ internal abstract class KeyspaceHandle(ShardClient client, string name, int kind
     /// <summary>The member's audit log. Default: nothing is recorded.</summary>
     public AuditLog Audit { get; init; } = AuditLog.None;
 
+    /// <summary>The value of <c>--bcrypt-cost</c>. A login with an unknown name costs as much as any other.</summary>
+    public int PasswordCost { get; init; } = PasswordForm.DefaultCost;
+
     /// <summary>Counts what its clients use, and enforces the operator's limits.</summary>
     public KeyspaceThrottle Throttle => field ??= KeyspaceThrottles.Of(Node, Scheduler).Keep(Name);
 

@@ -24,6 +24,9 @@ public abstract record ConnectionDoorOptions
     /// <summary>Records logins and changes of users. Default: nothing is recorded.</summary>
     internal AuditLog Audit { get; init; } = AuditLog.None;
 
+    /// <summary>The value of <c>--bcrypt-cost</c>. A login with an unknown name costs as much as any other.</summary>
+    internal int PasswordCost { get; init; } = PasswordForm.DefaultCost;
+
     /// <summary>Creates the default keyspaces. The door calls it once, when it starts. Default: none.</summary>
     public Func<CancellationToken, Task> MakeKeyspaces { get; init; } = static _ => Task.CompletedTask;
 }

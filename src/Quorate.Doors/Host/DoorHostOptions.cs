@@ -62,6 +62,9 @@ public sealed record DoorHostOptions
     /// <summary>The audit log of all doors. The host closes it after them.</summary>
     internal AuditLog Audit { get; init; } = AuditLog.None;
 
+    /// <summary>The value of <c>--bcrypt-cost</c>. A login with an unknown name costs as much as any other.</summary>
+    internal int PasswordCost { get; init; } = PasswordForm.DefaultCost;
+
     /// <summary>Measures how long a connection to another member has been silent or idle.</summary>
     internal TimeProvider CallClock { get => field ?? Time.Connections; init; }
 

@@ -84,6 +84,7 @@ internal static class DoorTable
                 Supervisor = node.Supervisor,
                 Time = node.Time,
                 Audit = audit,
+                PasswordCost = settings.Door.BcryptCost,
                 Memory = memory,
                 Throttles = KeyspaceThrottles.Of(node),
                 AwsServices = AwsPorts.Services(settings),

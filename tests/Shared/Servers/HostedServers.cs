@@ -58,6 +58,12 @@ internal sealed class HostedServers : IAsyncDisposable
             flags = [.. flags, (SettingKeys.Loops, $"{loops}")];
         }
 
+        // At the default cost, each password hash takes a large part of a second.
+        if (!more.Any(static one => one.Key == SettingKeys.BcryptCost))
+        {
+            flags = [.. flags, (SettingKeys.BcryptCost, "4")];
+        }
+
         var problems = new List<string>();
         ServerSettings settings = MemberSettings.Build(
             SettingsDefaults.Start, problems, [flags.Select(static f => new RawSetting(f.Key, f.Value, f.Key.Flag))]);

@@ -43,7 +43,7 @@ internal sealed class QueueLogins(QueueKeyspace keyspace)
         KvUser? user = name.Length == 0 || (isOpen && users is (null, null, _))
             ? null
             : await keyspace.Audit.WatchLoginAsync(
-                _passwords.Recognize(users, new(keyspace.Name, name, password), PasswordForm.DefaultCost, stop),
+                _passwords.Recognize(users, new(keyspace.Name, name, password), keyspace.PasswordCost, stop),
                 AmqpKind.Machine.Name, keyspace.Name, name, from).ConfigureAwait(false);
         if (user is null && isOpen) { return new(RequestOutcome.Done, KvCaller.Nobody); }
         keyspace.Audit.Write(new(

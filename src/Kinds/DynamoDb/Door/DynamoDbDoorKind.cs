@@ -41,6 +41,7 @@ internal sealed class DynamoDbDoorKind : DoorKind
         Ports = context.Ports,
         Slow = context.Host.Slow,
         Audit = context.Host.Options.Audit,
+        PasswordCost = context.Host.Options.PasswordCost,
         Memory = context.Memory,
         Transactions = context.Host.Transactions,
         MakeKeyspaces = context.MakeKeyspaces,

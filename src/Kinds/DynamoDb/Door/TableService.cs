@@ -67,6 +67,7 @@ internal sealed class TableService(TableOptions options)
     {
         SlowRequests = from.Slow,
         Audit = from.Audit,
+        PasswordCost = from.PasswordCost,
         Memory = from.Memory,
         Driver = { Meter = from.Transactions },
         AllowedHosts = from.AllowedHosts,

@@ -65,6 +65,7 @@ internal sealed class S3DoorKind : DoorKind
             Log = context.Log,
             Slow = context.Host.Slow,
             Audit = context.Host.Options.Audit,
+            PasswordCost = context.Host.Options.PasswordCost,
             Memory = context.Memory,
             MakeKeyspaces = context.MakeKeyspaces,
             Domains = context.ValuesOf(Domain),

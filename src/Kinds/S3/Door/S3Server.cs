@@ -115,6 +115,7 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor, ISafety
     {
         SlowRequests = _options.Slow,
         Audit = _options.Audit,
+        PasswordCost = _options.PasswordCost,
         Memory = _options.Memory,
         Limits = _options.Limits,
         Domains = _options.Domains,

@@ -57,6 +57,7 @@ internal sealed class AmqpDoorKind : DoorKind
             Log = context.Log,
             Slow = context.Host.Slow,
             Audit = context.Host.Options.Audit,
+            PasswordCost = context.Host.Options.PasswordCost,
             Memory = context.Memory,
             MakeKeyspaces = context.MakeKeyspaces,
             AllowedHosts = context.AllowedHosts,

@@ -51,6 +51,7 @@ internal sealed class QueueServer(QueueOptions options) : ConnectionDoor<QueueKe
         Log = _options.Log,
         SlowRequests = _options.Slow,
         Audit = _options.Audit,
+        PasswordCost = _options.PasswordCost,
         Memory = _options.Memory,
         AllowedHosts = _options.AllowedHosts,
         Ports = [.. _options.Ports.Where(port => port.Keyspace == name)],
