@@ -1,6 +1,6 @@
-"""Fills an S3 or a DynamoDB keyspace for eng/stored-data.sh, or prints what it holds.
+"""Fills a keyspace through the S3, DynamoDB or SNS API for eng/stored-data.sh, or prints what it holds.
 
-usage: stored-aws.py fill|read s3|dynamodb PORT
+usage: stored-aws.py fill|read s3|dynamodb|sns PORT
 """
 import hashlib
 import json
@@ -12,9 +12,15 @@ import boto3
 from botocore.config import Config
 
 mode, service, port = sys.argv[1:]
-client = boto3.client(
-    service, endpoint_url=f"http://127.0.0.1:{port}", aws_access_key_id="any", aws_secret_access_key="any",
-    region_name="us-east-1", config=Config(retries={"mode": "standard", "max_attempts": 10}, proxies={}))
+
+
+def connect(name):
+    return boto3.client(
+        name, endpoint_url=f"http://127.0.0.1:{port}", aws_access_key_id="any", aws_secret_access_key="any",
+        region_name="us-east-1", config=Config(retries={"mode": "standard", "max_attempts": 10}, proxies={}))
+
+
+client = connect(service)
 
 
 def body(size):
@@ -93,6 +99,34 @@ def read_dynamodb():
         pages = client.get_paginator("scan").paginate(TableName="lines", **source)
         items = sorted(json.dumps(item, sort_keys=True, default=bytes.hex) for page in pages for item in page["Items"])
         yield [len(items), hashlib.sha256("".join(items).encode()).hexdigest()]
+
+
+def fill_sns():
+    sqs = connect("sqs")
+    topic = client.create_topic(Name="orders", Tags=[{"Key": "team", "Value": "billing"}])["TopicArn"]
+    only_large = {"FilterPolicy": json.dumps({"sum": [{"numeric": [">", 100]}]})}
+    for name, settings in ("all", {}), ("large", only_large):
+        url = sqs.create_queue(QueueName=name)["QueueUrl"]
+        queue = sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["QueueArn"])["Attributes"]["QueueArn"]
+        client.subscribe(
+            TopicArn=topic, Protocol="sqs", Endpoint=queue, Attributes={"RawMessageDelivery": "true", **settings})
+
+
+def read_sns():
+    """SQS messages expire within two weeks, so new ones show that the stored subscriptions still select."""
+    sqs = connect("sqs")
+    topic = client.list_topics()["Topics"][0]["TopicArn"]
+    yield [topic, client.list_tags_for_resource(ResourceArn=topic)["Tags"]]
+    yield sorted([one["SubscriptionArn"], one["Endpoint"]] for one in client.list_subscriptions()["Subscriptions"])
+    for amount in "7", "700":
+        attributes = {"sum": {"DataType": "Number", "StringValue": amount}}
+        client.publish(TopicArn=topic, Message=amount, MessageAttributes=attributes)
+    for name in "all", "large":
+        url = sqs.get_queue_url(QueueName=name)["QueueUrl"]
+        messages = sqs.receive_message(QueueUrl=url, MaxNumberOfMessages=10)["Messages"]
+        for message in messages:
+            sqs.delete_message(QueueUrl=url, ReceiptHandle=message["ReceiptHandle"])
+        yield sorted({message["Body"] for message in messages})
 
 
 for answer in globals()[f"{mode}_{service}"]() or []:

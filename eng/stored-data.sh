@@ -2,7 +2,7 @@
 # stored-data.sh COMMIT: records what the release built from COMMIT stores, for StoredDataTests: data directories, a
 # snapshot, backups, and that build's own answers to questions about them. It adds the parts that are missing to
 # tests/Quorate.Conformance.Tests/Data/COMMIT.tar.br. It needs curl, brotli, jq and the clients that .ci/install
-# installs, and 60 free ports from PORT=23700 on.
+# installs, and free ports from PORT=23700 on.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 build="$(eng/released-build.sh "$1")"
@@ -15,12 +15,19 @@ trap 'kill -9 "${process[@]}" 2>/dev/null || true; rm -rf "$work"' EXIT
 mkdir "$data"
 [ ! -e "$archive" ] || brotli -dc "$archive" | tar -xC "$data"
 
+# save QUALITY writes the archive. Each finished part is saved quickly, so a run that fails can be continued.
+save() {
+  find "$data" -name LOCK -delete
+  tar -C "$data" --owner=0 --group=0 --sort=name -cf - . | brotli -q "$1" -w 24 -c >"$work/archive"
+  mv "$work/archive" "$archive"
+}
+
 quorate() { dotnet "$build/quorate.dll" "$@"; }
 client() { echo "http://127.0.0.1:$((port + 2 * $1))"; }
 peer() { echo "http://127.0.0.1:$((port + 2 * $1 + 1))"; }
 # listener KEYSPACE NUMBER prints the port of that keyspace at a member.
 declare -A first_port=([redis]=8 [sharded]=12 [kafka]=16 [cache]=20 [single]=24 [topics]=28 [s3]=32 [coded]=36
-  [dynamodb]=40 [tables]=44 [sites]=48 [regions]=52 [amqp]=56)
+  [dynamodb]=40 [tables]=44 [sites]=48 [regions]=52 [amqp]=56 [aws]=59 [schema-registry]=60)
 listener() { echo $((port + first_port[$1] + $2)); }
 
 # start DIRECTORY NUMBER new|existing NUMBERS [FLAG...]: starts member m0, m1, ... of those members.
@@ -106,6 +113,7 @@ if [ ! -e "$data/store.jsonl" ]; then
   ready 0 1 2
   fill
   end TERM 0 1 2
+  save 1
 fi
 
 if [ ! -e "$data/users.jsonl" ]; then
@@ -128,6 +136,7 @@ if [ ! -e "$data/users.jsonl" ]; then
   } >"$data/users.jsonl"
   token=""
   end KILL 0
+  save 1
 fi
 
 # A voter and a learner joined, one member came and went, and another was added last; then all were killed. Nothing of it was flushed.
@@ -158,6 +167,7 @@ if [ ! -e "$data/members.jsonl" ]; then
     ask /v3/kv/range "$everything"
   } >"$data/members.jsonl"
   end KILL 0 1
+  save 1
 fi
 
 # run KEYSPACE PROGRAM ARGUMENT... runs a client against the first member. PORT in an argument is the keyspace's port.
@@ -186,6 +196,7 @@ serving() {
   exit 1
 }
 
+python=/usr/local/lib/s3-clients/bin/python
 redis_cli=(redis-cli -p PORT --csv) # The default format also prints the duration of a slow command.
 script="return redis.call('get', KEYS[1])"
 library='#!lua name=stored\nredis.register_function(\"peek\", function(keys) return redis.call(\"get\", keys[1]) end)'
@@ -312,6 +323,7 @@ if [ ! -e "$data/kinds.jsonl" ] && [[ $(quorate start --help) == *--kafka-listen
     quorate backup --keyspace $keyspace --to "$data/kinds-backups/$keyspace" --endpoints "$(client 0)"
   done
   end KILL 0 1 2
+  save 1
 fi
 
 # The kinds and shapes of keyspaces that the third release added, on three members that were killed, and a backup of that
@@ -344,7 +356,6 @@ if [ ! -e "$data/shapes.jsonl" ] && [[ $(quorate start --help) == *--dynamodb-li
   change /v1/transactions '{"id":"stored","parts":[{"keyspace":"redis","then":[["INCR","moved"]]},
     {"keyspace":"single","then":[["DECR","moved"]]}]}'
   fill_kafka topics
-  python=/usr/local/lib/s3-clients/bin/python
   aws=('s3 s3' 'coded s3' 'dynamodb dynamodb' 'tables dynamodb' 'sites dynamodb' 'regions dynamodb')
   for pair in "${aws[@]}"; do run "${pair% *}" $python eng/stored-aws.py fill "${pair#* }" PORT; done
   sleep 10 # Global indexes and regions are updated asynchronously.
@@ -358,6 +369,7 @@ if [ ! -e "$data/shapes.jsonl" ] && [[ $(quorate start --help) == *--dynamodb-li
   } >"$data/shapes.jsonl"
   quorate backup --all --to "$data/shapes-backup" --endpoints "$(client 0)"
   end KILL 0 1 2
+  save 1
 fi
 
 # Message queues, a Redis key and an object on an encrypted member that was killed, and an encrypted backup of it.
@@ -380,9 +392,120 @@ if [ ! -e "$data/encrypted.jsonl" ] && [[ $(quorate start --help) == *--amqp-lis
   } >"$data/encrypted.jsonl"
   quorate backup --all --to "$data/encrypted-backup" --backup-key-file "$data/backup.key" --endpoints "$(client 0)"
   end KILL 0
+  save 1
 fi
 
-find "$data" -name LOCK -delete
-tar -C "$data" --owner=0 --group=0 --sort=name -cf - . | brotli -q 11 -w 24 -c >"$work/archive"
-mv "$work/archive" "$archive"
+# large_values ROUND COUNT overwrites values that are large enough for value files, in etcd and Redis. It deletes some.
+large_values() {
+  local i value
+  for i in $(seq "$2"); do
+    value="$(seq -s, -f "$1-$i-%g" $((i % 4 * 90 + 60)))"
+    [ "$i" -gt 30 ] || put "large/$i" "$value"
+    printf '%s\n' "SET large:$i $value" "HSET large field-$((i % 40)) $value" "DEL large:$((i * 7 + $1))"
+  done | record redis "${redis_cli[@]}" >/dev/null
+}
+
+# registry PATH BODY changes the schema registry; with a body of null it deletes.
+registry() {
+  local method=POST
+  [[ $1 != /config/* ]] || method=PUT
+  [ "$2" != null ] || method=DELETE
+  run schema-registry curl -sSf -o /dev/null -X $method -H Content-Type:application/json "http://127.0.0.1:PORT$1" -d "$2"
+}
+
+# schema SUBJECT TYPE TEXT [REFERENCES] registers a version.
+schema() {
+  registry "/subjects/$1/versions" \
+    "$(jq -cn --arg schemaType "$2" --arg schema "$3" --argjson references "${4:-[]}" '$ARGS.named')"
+}
+
+# Schemas of each type, a reference, a compatibility level and a deleted version.
+fill_registry() {
+  local order='{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}'
+  schema orders-value AVRO "$order]}"
+  schema orders-value AVRO "$order"',{"name":"note","type":"string","default":"größe"}]}'
+  schema orders-value AVRO "$order"',{"name":"units","type":"int","default":1}]}'
+  registry /subjects/orders-value/versions/2 null
+  schema money PROTOBUF 'syntax = "proto3"; message Money { int64 cents = 1; }'
+  schema prices-value PROTOBUF 'syntax = "proto3"; import "money.proto"; message Price { Money net = 1; }' \
+    '[{"name":"money.proto","subject":"money","version":1}]'
+  schema people-value JSON '{"type":"object","properties":{"name":{"type":"string"}}}'
+  registry /config/prices-value '{"compatibility":"FULL"}'
+}
+
+# Value files, keyspaces that were converted to shards, SNS topics and schemas, on a member that was killed. Its place of
+# backups has a first backup, and an incremental one after the conversions and further changes.
+if [ ! -e "$data/values.jsonl" ] && [[ $(quorate start --help) == *--schema-registry-listen* ]]; then
+  flags=()
+  for kind in redis kafka dynamodb s3 aws schema-registry; do flags+=("--$kind-listen" "127.0.0.1:$(listener $kind 0)"); done
+  start "$data/values" 0 new 0 "${flags[@]}"
+  ready 0
+  serving redis
+  for round in 1 2; do large_values $round 200; done
+  fill_kafka kafka
+  fill_registry
+  for pair in 'dynamodb dynamodb' 's3 s3' 'aws sns'; do run "${pair% *}" $python eng/stored-aws.py fill "${pair#* }" PORT; done
+  for keyspace in redis kafka dynamodb; do quorate keyspace update $keyspace --shards 2 --endpoints "$(client 0)"; done
+  quorate backup --all --to "$data/values-backups" --endpoints "$(client 0)"
+  large_values 3 20
+  ask /v3/kv/range "$everything" >"$data/values-store.jsonl"
+  {
+    printf '%s\n' DBSIZE "MGET $(seq -s ' ' -f large:%g 200)" "HMGET large $(seq -s ' ' -f field-%g 0 39)" |
+      record redis "${redis_cli[@]}"
+    kafka_reads kafka
+    for pair in 'dynamodb dynamodb' 's3 s3' 'aws sns'; do
+      record "${pair% *}" $python - read "${pair#* }" PORT <eng/stored-aws.py
+    done
+    ids=$(run schema-registry curl -sSf http://127.0.0.1:PORT/schemas | jq -r '.[] | "schemas/ids/\(.id)"')
+    paths=(subjects config/prices-value subjects/orders-value/versions{,/3,?deleted=true} $ids)
+    paths+=(subjects/money/versions/1/referencedby)
+    record schema-registry curl -sSf --fail-early -w '\n' "${paths[@]/#/http://127.0.0.1:PORT/}" </dev/null
+  } >"$data/values.jsonl"
+  quorate backup --all --to "$data/values-backups" --endpoints "$(client 0)"
+  end KILL 0
+  compgen -G "$data/values-backups/*/keyspace-redis.rowmap" >/dev/null || { echo "no backup is incremental" >&2; exit 1; }
+  [ -n "$(find "$data/values" -name '*.val')" ] || { echo "there is no value file" >&2; exit 1; }
+  save 1
+fi
+
+# Three members that "init" prepared and that were killed, with a user, its rights and its access key, and a backup.
+# Their certificates are replaced by some that outlast the archive. The keys and passwords are public test values.
+if [ ! -e "$data/secure" ] && [[ $(quorate help) == *" init "* ]]; then
+  files=$data/secure/cluster
+  quorate init $(for i in 0 1 2; do echo "m$i=127.0.0.1:$((port + 1 + 100 * i))"; done) --dir "$files" >/dev/null
+  rm "$files"/ca.{crt,key}
+  quorate cert ca --dir "$files" --days 36500
+  for i in 0 1 2; do
+    quorate cert member m$i --hosts 127.0.0.1 --dir "$files" --days 36000 >/dev/null
+    for type in crt key; do mv "$files/m$i.$type" "$files/m$i/member.$type"; done
+    cp "$files/ca.crt" "$files/m$i"
+    dotnet "$build/quorate.dll" start --config "$files/m$i/quorate.json" --data-dir "$data/secure/m$i" \
+      --mem-table-bytes 65536 --wal-segment-bytes 65536 >"$work/m$i.log" 2>&1 &
+    process[$i]=$!
+    disown
+  done
+  ready 0 1 2
+  password=$(cat "$files/root.password")
+  root() { quorate "$@" --endpoints "https://127.0.0.1:$((port + 1))" --cacert "$files/ca.crt" --user "root:$password"; }
+  root kv put greeting hello
+  root role create shop
+  root role grant-keyspace shop read,write redis --prefix cart:
+  root role grant-keyspace shop read,write,manage s3 --exact photos
+  echo 'of alice' | root user create alice
+  root user grant-role alice shop
+  echo secret-of-the-photo-app | root user key create alice --id photo-app
+  setting() { jq -r ".$1" "$files/m0/quorate.json"; }
+  redis-cli -u "$(setting redisListen)" --cacert "$files/ca.crt" --user root --pass "$password" --no-auth-warning -e \
+    MSET cart:1 book other secret
+  for path in photos photos/cat; do
+    curl -sSf --cacert "$files/ca.crt" --aws-sigv4 aws:amz:us-east-1:s3 -u photo-app:secret-of-the-photo-app \
+      -H x-amz-content-sha256:UNSIGNED-PAYLOAD -X PUT "$(setting s3Listen | sed s/^s3s/https/)/$path" \
+      -d "$([ $path = photos ] || echo purr)"
+  done
+  root backup --all --to "$data/secure-backup" --backup-key-file "$files/backup.key"
+  end KILL 0 1 2
+  save 1
+fi
+
+save 11
 ls -l "$archive"

@@ -185,7 +185,7 @@ public static class FeatureLevel
     /// The level of each release, oldest first. No cluster runs at a level between them. All rules of the next release
     /// share the level after the last one.
     /// </summary>
-    public static ImmutableArray<int> Released { get; } = [First, 10, 17, 25];
+    public static ImmutableArray<int> Released { get; } = [First, 10, 17, 25, 26];
 
     /// <summary>
     /// The lowest level that an entry may have if its predecessor or one of its proposers has this level. Releases

@@ -91,13 +91,19 @@ public sealed class PlaintextRouteTests : IDisposable
         ];
     }
 
+    // The soak runs this test, because the gate builds only the newest release.
     [Fact]
-    public async Task Release_4_saves_only_encrypted_snapshots_also_through_a_member_without_the_keyspace()
+    public Task Older_releases_save_only_encrypted_snapshots() =>
+        A_release_saves_only_encrypted_snapshots_also_through_a_member_without_the_keyspace(Release.Fourth);
+
+    [Theory]
+    [InlineData(Release.Fifth)]
+    public async Task A_release_saves_only_encrypted_snapshots_also_through_a_member_without_the_keyspace(string commit)
     {
         ServerProcess first = Start("a", MasterKey), second = Start("b", MasterKey, $"--join={Url(first.ClientPort)}");
         await Eventually.HoldsAsync(() => ExpectAsync(first, 0, "", "keyspace", "update", "default", "--replicas=1"));
         await Eventually.TrueAsync(async () => await ReplicasAsync(first) + await ReplicasAsync(second) == 3);
-        string released = Release.Build(Release.Fourth);
+        string released = Release.Build(commit);
         foreach (ServerProcess member in _servers)
         {
             string[] save = ["snapshot", "save", In($"{member.ClientPort}.db"), "--endpoints", Url(member.ClientPort)];

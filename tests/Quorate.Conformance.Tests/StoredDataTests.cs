@@ -19,13 +19,13 @@ public sealed class StoredDataTests
 
     public static TheoryData<string> Releases => [.. StoredData.Releases];
 
-    public static TheoryData<string> ReleasesWithKinds => [.. StoredData.Releases.Except([Release.First[..7]])];
+    public static TheoryData<string> ReleasesWithKinds => [.. StoredData.Since(Release.Second)];
 
-    public static TheoryData<string> ReleasesWithShapes =>
-        [.. StoredData.Releases.Except([Release.First[..7], Release.Second[..7]])];
+    public static TheoryData<string> ReleasesWithShapes => [.. StoredData.Since(Release.Third)];
 
-    public static TheoryData<string> ReleasesWithEncryption =>
-        [.. StoredData.Releases.Except([Release.First[..7], Release.Second[..7], Release.Third[..7]])];
+    public static TheoryData<string> ReleasesWithEncryption => [.. StoredData.Since(Release.Fourth)];
+
+    public static TheoryData<string> ReleasesWithValueFiles => [.. StoredData.Since(Release.Fifth)];
 
     // Goal: keys, history, leases and keyspaces of a member that was stopped, of one that was killed, and of three; from that release's files, and again from what this build
     // has made of them.
@@ -208,6 +208,40 @@ public sealed class StoredDataTests
             server.Kill();
             ServerProcess.StartAll([server]);
             await stored.DemandClientOutputAsync(ports);
+        });
+
+    // The member also continues the release's place of incremental backups.
+    [Theory]
+    [MemberData(nameof(ReleasesWithValueFiles))]
+    public Task Value_files_converted_keyspaces_topics_and_schemas_open_whole_and_are_restored(string release) =>
+        SideBySide.RunAsync(["values", "restored"], async directory =>
+        {
+            using var stored = new StoredData(release);
+            (KindPorts ports, string backups) = (KindPorts.OfValues(), stored["values-backups"]);
+            ServerProcess server = stored.Members(directory, _ => ports.Flags, "m0")[0];
+            string[] cluster = ["--endpoints", server.Endpoint.ToString()];
+            ServerProcess.StartAll([server]);
+            server.WaitForLog($"feature-level level={FeatureLevel.Newest}");
+            if (directory == "restored") { Tool.Quorate(["restore", backups, .. cluster]).Succeeded(); }
+            else
+            {
+                await DemandAllAsync();
+                Tool.Quorate(["backup", "--all", "--to", backups, .. cluster]).Succeeded();
+                string[] maps = Directory.GetFiles(backups, "keyspace-redis.rowmap", SearchOption.AllDirectories);
+                Assert.Equal(3, maps.Length);
+                Tool.Quorate("backup", "verify", backups).Succeeded();
+            }
+
+            await HttpWriter.OfItems("dynamodb", ports["dynamodb"]).WriteOnceAsync();
+            server.Kill();
+            ServerProcess.StartAll([server]);
+            await DemandAllAsync();
+
+            async Task DemandAllAsync()
+            {
+                await stored.DemandAnswersAsync("values-store.jsonl", server);
+                await stored.DemandClientOutputAsync(ports);
+            }
         });
 
     // Goal: who may do what, and their passwords.

@@ -131,14 +131,14 @@ public sealed class UpgradeTests
     // restart, and this build leads the release after the third. The release serves beside members with three loops,
     // and opens the data of one of them. In the end the members have four loops, three and one.
     [Theory]
-    [InlineData(Release.Fourth)]
+    [InlineData(Release.Fifth)]
     public async Task No_protocol_loses_a_write_while_members_of_a_release_are_upgraded(string release)
     {
         (string released, string current) = (Release.Build(release), ServerProcess.Binary);
         bool isSecond = release == Release.Second;
         (string Name, string Kind)[] further =
             isSecond ? [] : [("s3", "s3"), ("dynamodb", "dynamodb"), ("sites", "dynamodb")];
-        if (release == Release.Fourth) { further = [.. further, ("amqp", "amqp")]; }
+        if (release is not (Release.Second or Release.Third)) { further = [.. further, ("amqp", "amqp")]; }
         string newestLevel = $"feature-level level={FeatureLevel.Newest}";
         KindPorts[] ports = [new(further), new(further), new(further)];
         using var cluster = new ClusterProcesses(
@@ -185,7 +185,11 @@ public sealed class UpgradeTests
             await RestartAsync(a, released);
             a.Loops = 4;
             await RestartAsync(a, current);
-            Assert.All(cluster.Servers, one => Assert.DoesNotContain(newestLevel, one.Log, StringComparison.Ordinal));
+            if (Release.LevelOf(release) < FeatureLevel.Newest)
+            {
+                Assert.DoesNotContain(cluster.Servers, one => one.Log.Contains(newestLevel, StringComparison.Ordinal));
+            }
+
             if (isSecond) { await DemandRefusalsAsync(); }
             else
             {
@@ -278,6 +282,7 @@ public sealed class UpgradeTests
     [Theory]
     [InlineData(Release.Second)]
     [InlineData(Release.Third)]
+    [InlineData(Release.Fourth)]
     public Task Older_releases_are_upgraded_directly(string release) =>
         No_protocol_loses_a_write_while_members_of_a_release_are_upgraded(release);
 

@@ -8,10 +8,10 @@ namespace Quorate.Simulation;
 /// </summary>
 public sealed record Upgrade : CrashFault
 {
-    /// <summary>Draws the level of an earlier release that has a feature.</summary>
+    /// <summary>Draws a released level that has a feature, and from which the newest level is an upgrade.</summary>
     internal static int DrawLevel(Prng random, int feature)
     {
-        int[] levels = [.. FeatureLevel.Released.Where(level => level >= feature)];
+        int[] levels = [.. FeatureLevel.Released.Where(level => level >= feature && level < FeatureLevel.Newest)];
         return levels[random.Below(levels.Length)];
     }
 

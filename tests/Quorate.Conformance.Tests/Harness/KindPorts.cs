@@ -47,6 +47,11 @@ internal sealed class KindPorts
     /// <summary>Ports for the encrypted data of the fourth release and later ones.</summary>
     public static KindPorts OfEncrypted() => new("encrypted", [("redis", "redis"), ("amqp", "amqp"), ("s3", "s3")]);
 
+    /// <summary>Ports for the value files, converted keyspaces, SNS topics and schemas since release 5.</summary>
+    public static KindPorts OfValues() => new(
+        "values",
+        [.. ((string[])["redis", "kafka", "dynamodb", "s3", "aws", "schema-registry"]).Select(name => (name, name))]);
+
     public string Address(string keyspace) =>
         string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{this[keyspace]}");
 }

@@ -1,3 +1,4 @@
+using Quorate.Core;
 using Xunit;
 
 namespace Quorate.Conformance.Tests;
@@ -17,8 +18,17 @@ internal static class Release
     /// <summary>The commit of the fourth release, the first with message queues and encryption.</summary>
     public const string Fourth = "eada930dc5c9f2f5f7fcf5690e84502f10c1c688";
 
+    /// <summary>The commit of the fifth release, the first with value files, SNS and schemas.</summary>
+    public const string Fifth = "0c744923460ca30babb0e41498407e00433a8105";
+
     private const int NotInThisClone = 3;
     private const int MostSeconds = 1200; // A minute is usual, the first time; then it is there.
+
+    private static readonly string[] All = [First, Second, Third, Fourth, Fifth];
+
+    /// <summary>The feature level of a release, which is named by its commit or by the first digits of that.</summary>
+    public static int LevelOf(string commit) =>
+        FeatureLevel.Released[Array.FindIndex(All, known => known.StartsWith(commit, StringComparison.Ordinal))];
 
     /// <summary>The binary of a release, built from its commit; or a skip, if this clone does not have it.</summary>
     public static string Build(string commit)

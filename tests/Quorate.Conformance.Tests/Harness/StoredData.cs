@@ -4,6 +4,7 @@ using System.Globalization;
 using System.IO.Compression;
 using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Xunit;
 
 namespace Quorate.Conformance.Tests;
@@ -13,7 +14,7 @@ namespace Quorate.Conformance.Tests;
 /// questions, one a line: <c>{"path":"/v3/kv/range","body":{...},"answer":{...}}</c>.
 /// A question about a keyspace of another kind is a run of a client program, with its input and its output.
 /// </summary>
-internal sealed class StoredData : IDisposable
+internal sealed partial class StoredData : IDisposable
 {
     // They tell of the run, not of what is stored: addresses change when members are started elsewhere, and who was restored is another cluster.
     private static readonly ImmutableArray<string> OfTheRun = ["cluster_id", "member_id", "raft_term", "peerURLs", "clientURLs"];
@@ -32,6 +33,10 @@ internal sealed class StoredData : IDisposable
     public static IEnumerable<string> Releases => Directory.EnumerateFiles(Archives, "*" + Extension).Select(static file => Path.GetFileName(file)[..^Extension.Length]);
 
     private static string Archives => Path.Combine(AppContext.BaseDirectory, "Data");
+
+    /// <summary>A release and all later ones.</summary>
+    public static IEnumerable<string> Since(string first) =>
+        Releases.Where(release => Release.LevelOf(release) >= Release.LevelOf(first));
 
     /// <summary>A file or directory of it. Only the parts that a test names are unpacked.</summary>
     public string this[string name]
@@ -71,6 +76,26 @@ internal sealed class StoredData : IDisposable
 
         _servers.AddRange(servers);
         return servers.ToImmutable();
+    }
+
+    /// <summary>Members with the settings that <c>init</c> wrote for them, at new ports; not started.</summary>
+    /// <param name="directory">The part with the data directories, and with the folder of <c>init</c>.</param>
+    /// <param name="names">The members, which also name their data directories.</param>
+    public ImmutableArray<ServerProcess> SecureMembers(string directory, params string[] names)
+    {
+        Dictionary<string, int> moved = [];
+        ImmutableArray<ServerProcess> servers = [.. names.Select(Member)];
+        _servers.AddRange(servers);
+        return servers;
+
+        ServerProcess Member(string name)
+        {
+            string file = this[$"{directory}/cluster/{name}/quorate.json"];
+            File.WriteAllText(file, Port().Replace(File.ReadAllText(file), port => $"{Move(port.Value)}"));
+            return new(name, 0, 0, "start", "--config", file, "--data-dir", this[$"{directory}/{name}"]);
+        }
+
+        int Move(string port) => moved.TryGetValue(port, out int to) ? to : moved[port] = ServerProcess.FreePorts(1)[0];
     }
 
     /// <summary>Asks the questions of a file, and demands the release's answers; more may be said.</summary>
@@ -145,6 +170,9 @@ internal sealed class StoredData : IDisposable
         foreach (ServerProcess server in _servers) { server.Dispose(); }
         Directory.Delete(_directory, recursive: true);
     }
+
+    [GeneratedRegex(@"(?<=127\.0\.0\.1:)\d+")]
+    private static partial Regex Port();
 
     private void Unpack(string part)
     {
