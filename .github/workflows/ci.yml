@@ -1,4 +1,4 @@
-# The quick tests on three systems. A tag such as v0.2.0 also builds a release, as artifacts of the run.
+# The quick tests on three systems. A tag such as v0.6.0 also builds a release, as artifacts of the run.
 # Nothing is published. The whole gate, .ci/run, needs Debian and root privileges, so it does not run here.
 name: ci
 

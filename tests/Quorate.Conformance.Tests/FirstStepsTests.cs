@@ -12,7 +12,7 @@ namespace Quorate.Conformance.Tests;
 [Trait("Category", "Long")]
 public sealed partial class FirstStepsTests : IDisposable
 {
-    private const string ReleaseBuild = "$PWD/src/Quorate/bin/Release/net10.0";
+    private const string BuildFolder = "$PWD/src/Quorate/bin/Debug/net10.0";
 
     // Without a terminal, redis-cli prints another format. An election on a busy machine outlasts etcdctl's timeouts.
     internal const string Terminal = $$"""
@@ -67,7 +67,7 @@ public sealed partial class FirstStepsTests : IDisposable
             foreach (Page.Step step in steps[1..])
             {
                 string commands = Built(WithPorts(directory, step.Commands))
-                    .Replace(ReleaseBuild, Path.GetDirectoryName(ServerProcess.Binary), StringComparison.Ordinal);
+                    .Replace(BuildFolder, Path.GetDirectoryName(ServerProcess.Binary), StringComparison.Ordinal);
                 Assert.Equal(step.Output, Tool.Run("/bin/bash", ["-c", terminal + commands]).Succeeded());
                 terminal += string.Concat(Export().Matches(commands).Select(static line => line.Value));
             }
@@ -111,7 +111,7 @@ public sealed partial class FirstStepsTests : IDisposable
         return $"dotnet \"{Path.Combine(Sources.Directory, output, run.Groups["sample"].Value)}.dll\"";
     });
 
-    [GeneratedRegex(@"dotnet run --project (src/Quorate -c Release|(?<project>samples/(?<sample>\w+))) --(?= )")]
+    [GeneratedRegex(@"dotnet run --project (src/Quorate|(?<project>samples/(?<sample>\w+))) --(?= )")]
     private static partial Regex DotnetRun();
 
     [GeneratedRegex("^export .*\n", RegexOptions.Multiline)]

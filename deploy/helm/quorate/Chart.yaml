@@ -2,5 +2,5 @@ apiVersion: v2
 name: quorate
 description: A Quorate cluster that serves the etcd, Redis, Kafka, S3, DynamoDB, AMQP and SQS protocols
 type: application
-version: 0.4.0
-appVersion: "0.1.0"
+version: 0.6.0
+appVersion: "0.6.0"

@@ -11,7 +11,7 @@ internal static class BuildInfo
     /// <summary>The commit of the running program, or "unknown".</summary>
     public static string Commit => Informational(Assembly.GetEntryAssembly()) is [_, var commit] ? commit : "unknown";
 
-    // "0.1.0+<commit>": the SDK appends the commit when it builds inside a git work tree.
+    // "<version>+<commit>": the SDK appends the commit when it builds inside a git work tree.
     private static string[] Informational(Assembly? of) =>
         (of?.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "0.0.0").Split('+', 2);
 }
