@@ -31,6 +31,7 @@ public sealed class BackupFuzzTests
 
     [Theory]
     [MemberData(nameof(Names))]
+    [Trait("Category", "Slow")]
     public void A_dump_is_refused_as_damaged_or_can_be_imported(string name)
     {
         MachineKind kind = Kinds.Find(name)!;

@@ -15,6 +15,7 @@ public class DrainTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Slow")]
     public async Task An_old_map_does_not_end_the_waiting(bool isLeaving)
     {
         await using EtcdDoor door = await EtcdDoor.Open();

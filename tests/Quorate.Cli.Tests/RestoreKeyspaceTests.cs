@@ -58,6 +58,7 @@ public sealed class RestoreKeyspaceTests : IDisposable
 
     // Goal: all groups of a keyspace are in its backup, and come back with their keys, slots and clocks. One that lacks a group, or has another one in its place, is not taken.
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_keyspace_with_several_groups_comes_back_with_all_of_them()
     {
         var spread = new SpreadNode(4);

@@ -15,6 +15,7 @@ public sealed class SimTests
 
     // Goal: the verdict is one line with the figures, and the same seeds give the same trace whatever the number of threads.
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_sweep_that_holds_is_one_line_and_code_0()
     {
         (ExitCode code, string output, _) = await Run("--seeds", "1..4", "--span", "3", "--jobs", "2");
@@ -112,6 +113,7 @@ public sealed class SimTests
 
     // Goal: a failure is made smaller, and the command at the end shows the small one.
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Shrink_prints_a_smaller_command_that_still_fails()
     {
         (ExitCode code, string output, _) = await Run("--seeds", "4..5", "--scenario", "picky", "--span", "2", "--shrink");

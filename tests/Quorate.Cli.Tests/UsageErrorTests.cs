@@ -72,6 +72,7 @@ public sealed class UsageErrorTests
 
     // The option takes the place of each argument in turn, and then follows them all.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Every_command_refuses_an_unknown_option_in_every_position()
     {
         (string[] Path, Command Command)[] commands = [.. Below(CommandLine.Create(), [])];

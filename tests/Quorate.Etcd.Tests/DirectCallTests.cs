@@ -19,6 +19,7 @@ public class DirectCallTests
 
     // Property: whatever is asked, the direct way and the general one answer alike, and leave the same store behind.
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Both_ways_answer_alike()
     {
         await using EtcdDoor direct = await EtcdDoor.Open(static options => options with { MaxTxnOps = 3 });

@@ -132,6 +132,7 @@ public class EtcdAuthTests
 
     // Goal: every RPC that is served, a new one too, has a rule and keeps it.
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Every_rpc_has_a_rule_and_keeps_it()
     {
         await Enable();
@@ -300,6 +301,7 @@ public class EtcdAuthTests
 
     // Goal: a member that has not heard yet that users are asked for, or no longer, refuses and grants nothing wrongly.
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_door_that_learned_of_it_late_does_right()
     {
         await Ask(new PutRequest { Key = Bytes("a") }, default);
@@ -399,6 +401,7 @@ public class EtcdAuthTests
 
     // Goal: a signed token of one member is good at another, which only knows the public key, until users or roles change; random ones are none then.
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Signed_tokens_are_good_for_one_revision_of_users()
     {
         await Enable();

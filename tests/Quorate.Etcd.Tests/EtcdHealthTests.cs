@@ -18,6 +18,7 @@ public class EtcdHealthTests
     [InlineData(true, false, Status.Serving)]
     [InlineData(false, false, Status.NotServing)]
     [InlineData(true, true, Status.NotServing)]
+    [Trait("Category", "Slow")]
     public async Task A_member_serves_when_it_is_ready(bool hasLeader, bool isLearner, Status expected)
     {
         await using EtcdDoor door = await EtcdDoor.Open();

@@ -62,6 +62,7 @@ public class EtcdMemberTests
     [InlineData(3, false, 5)]
     [InlineData(3, true, 4)]
     [InlineData(int.MaxValue, false, 41)]
+    [Trait("Category", "Slow")]
     public async Task A_removal_waits_for_groups_that_follow_a_change(int looksUntilSettled, bool isFreeThen, int proposals)
     {
         await using EtcdDoor door = await OpenStarted(2, 3);

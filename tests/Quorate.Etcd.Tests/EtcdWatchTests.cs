@@ -145,6 +145,7 @@ public class EtcdWatchTests
 
     // Goal: a watcher that is not read costs itself only, and misses nothing when it is read again.
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_watcher_that_is_not_read_holds_up_nobody_and_misses_nothing()
     {
         await using EtcdDoor door = await EtcdDoor.Open(options => options with { MaxWatchQueueBytes = 64 * 1024 });

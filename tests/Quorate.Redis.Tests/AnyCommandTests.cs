@@ -27,6 +27,7 @@ public sealed class AnyCommandTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Category", "Slow")]
     public void Words_of_any_kind_are_answered(ulong seed)
     {
         var random = new Prng(seed);

@@ -58,6 +58,7 @@ public sealed class AtomicityTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Category", "Slow")]
     public void Deferred_deletions_are_invisible_and_can_be_undone(int seed)
     {
         StructuresHarness singly = new();
@@ -97,6 +98,7 @@ public sealed class AtomicityTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_transaction_deletes_more_than_it_may_hold_in_memory()
     {
         string[] keys = [.. Enumerable.Range(0, 10).Select(static i => $"k{i}")];
@@ -183,6 +185,7 @@ public sealed class AtomicityTests
     [InlineData("local t = {} t[1] = t t[2] = t return t", false)]
     [InlineData("local s = string.rep('x', 2^23) pcall(redis.call, 'mset', 'b', s, 'c', s)", true)]
     [InlineData("coroutine.resume(coroutine.create(function() redis.call('srandmember', 's', -2e6) end))", true)]
+    [Trait("Category", "Slow")]
     public void A_script_cannot_go_on_or_return_past_a_limit(string script, bool isAwaited)
     {
         _redis.Do("SET a 1");
@@ -195,6 +198,7 @@ public sealed class AtomicityTests
     [Theory]
     [InlineData(FeatureLevel.AtomicRedis, 3)]
     [InlineData(FeatureLevel.BoundedRedis, 1)]
+    [Trait("Category", "Slow")]
     public void A_pipeline_is_split_before_its_replies_reach_the_limit(int level, int done)
     {
         _redis.Level = level;

@@ -30,6 +30,7 @@ public sealed class CommandMemoryTests
 
     [Theory]
     [MemberData(nameof(LargeCommands), DisableDiscoveryEnumeration = true)]
+    [Trait("Category", "Slow")]
     public void A_command_beyond_the_limit_changes_nothing_until_the_limit_is_raised(string command)
     {
         Fill();

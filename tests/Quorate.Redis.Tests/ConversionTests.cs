@@ -19,6 +19,7 @@ public sealed class ConversionTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "Slow")]
     public void Commands_get_the_replies_of_a_keyspace_that_is_not_converted(int seed)
     {
         (var random, var plain) = (new Prng((ulong)seed), new StructuresHarness());

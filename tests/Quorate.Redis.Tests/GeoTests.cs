@@ -18,6 +18,7 @@ public sealed class GeoTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Category", "Slow")]
     public void A_search_finds_what_a_look_at_each_point_finds(ulong seed)
     {
         var random = new Prng(seed);

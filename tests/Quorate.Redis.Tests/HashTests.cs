@@ -138,6 +138,7 @@ public sealed class HashTests
     [InlineData(500, "HRANDFIELD h 100")]
     [InlineData(500, "HRANDFIELD h -100")]
     [InlineData(1000, "HRANDFIELD h 5")]
+    [Trait("Category", "Slow")]
     public void Fields_of_chance_are_all_as_likely(int fields, string command)
     {
         _redis.Do(["HSET", "h", .. Enumerable.Range(0, fields).SelectMany(static i => new[] { $"f{i}", "1" })]);

@@ -124,6 +124,7 @@ public sealed class JsonDocumentTests
 
     // One replica takes steps and the other does not. Both must reply alike, and keep valid JSON.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Random_commands_keep_documents_valid()
     {
         var random = new Prng(1);

@@ -49,6 +49,7 @@ public sealed class ListTests
     [InlineData(2, 60, 40)]
     [InlineData(3, 500, 8)]
     [InlineData(4, 3000, 20)]
+    [Trait("Category", "Slow")]
     public void A_list_answers_as_one_in_memory(ulong seed, int size, int elementBytes)
     {
         var random = new Prng(seed);

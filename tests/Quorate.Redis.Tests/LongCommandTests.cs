@@ -28,6 +28,7 @@ public sealed class LongCommandTests
     [InlineData(3, FeatureLevel.AtomicRedis, true)]
     [InlineData(4, FeatureLevel.Newest, false)]
     [InlineData(5, FeatureLevel.Newest, true)]
+    [Trait("Category", "Slow")]
     public void Steps_change_no_reply_event_or_row(int seed, int level, bool isCache)
     {
         var random = new Random(seed);

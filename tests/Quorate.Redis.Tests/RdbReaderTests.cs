@@ -27,6 +27,7 @@ public sealed class RdbReaderTests
     [InlineData(1, 1_000_000)]
     [InlineData(2, 300)]
     [InlineData(3, 20)]
+    [Trait("Category", "Slow")]
     public void What_was_read_is_the_same(ulong seed, int mostWholeBytes)
     {
         var prng = new Prng(seed);

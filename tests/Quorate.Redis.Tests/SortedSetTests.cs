@@ -44,6 +44,7 @@ public sealed class SortedSetTests
     [InlineData(2, 60)]
     [InlineData(3, 3000)]
     [InlineData(4, 3000)]
+    [Trait("Category", "Slow")]
     public void Random_commands_answer_as_a_sorted_list_does(ulong seed, int members)
     {
         var random = new Prng(seed);

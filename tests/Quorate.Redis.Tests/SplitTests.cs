@@ -18,6 +18,7 @@ public sealed class SplitTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Category", "Slow")]
     public void Both_halves_have_their_keys_and_know_how_many(ulong seed)
     {
         var random = new Prng(seed);
@@ -101,6 +102,7 @@ public sealed class SplitTests
 
     // Goal: counting many keys takes steps, and what changes between two of them is counted once.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Many_keys_are_counted_in_steps()
     {
         var random = new Prng(1);

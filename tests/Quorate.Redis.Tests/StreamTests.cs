@@ -110,6 +110,7 @@ public sealed class StreamTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Category", "Slow")]
     public void A_stream_answers_as_a_sorted_dictionary(ulong seed)
     {
         var random = new Prng(seed);

@@ -35,6 +35,7 @@ public sealed class StringModelTests
     [Theory]
     [InlineData(FeatureLevel.Splits, "CBFD563558A5295F")]
     [InlineData(Before, "D84642AA86F44EB8")]
+    [Trait("Category", "Slow")]
     public void Older_entries_leave_the_same_rows_and_replies_as_before(int level, string digest)
     {
         (_random, _chunks) = (new Prng(6), 600);

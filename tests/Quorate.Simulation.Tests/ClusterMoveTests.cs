@@ -94,6 +94,7 @@ public sealed class ClusterMoveTests
     // Goal: whoever hears in one breath of the new group, and from it, begins it with the others and not with nobody: of two none can do without the other. Method: the line
     // stands still from another moment on each time, and all that was sent meanwhile arrives at once.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Who_hears_of_all_of_it_at_once_begins_with_the_others()
     {
         for (ulong seed = 1; seed <= 120; seed++)

@@ -14,6 +14,7 @@ public sealed class ClusterTests
     [InlineData(1, 1)]
     [InlineData(3, 1)]
     [InlineData(5, 3)]
+    [Trait("Category", "Slow")]
     public void A_healthy_cluster_answers_everything(int nodes, int shards)
     {
         using var cluster = SimCluster.Start(7, new SimOptions { Nodes = nodes, Shards = shards });

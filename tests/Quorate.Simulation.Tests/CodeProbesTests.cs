@@ -7,6 +7,7 @@ public sealed class CodeProbesTests
 {
     // Goal: the report of a run can only name the probes that it finds; each project's must be among them, and count.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Probes_of_all_projects_are_found_and_count()
     {
         Assert.Equal(["engine", "raft", "replication", "wal"], CodeProbes.All.Select(probe => probe.Name.Split(':')[0]).Distinct());

@@ -34,6 +34,7 @@ public sealed class EncryptionTests
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
+    [Trait("Category", "Slow")]
     public void The_marks_of_keys_reach_only_a_disk_without_encryption(bool isS3, bool encrypts)
     {
         var options = new SimOptions { FlushEntries = 10, EncryptsAtRest = encrypts };

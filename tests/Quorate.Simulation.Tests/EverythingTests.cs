@@ -51,6 +51,7 @@ public sealed class EverythingTests
 
     // Goal: the check of backups can fail.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Only_backups_as_of_one_moment_have_no_half_transaction()
     {
         SimPlan plan = Backups(isOneMoment: true);

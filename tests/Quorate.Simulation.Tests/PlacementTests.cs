@@ -16,6 +16,7 @@ public sealed class PlacementTests
     // Goal: a power cut in any change of the disk, while a keyspace leaves a node and comes back, leaves a node with all of it, under one new id. Method: the cut comes at the n-th
     // change, for every n there is; PlacementInvariant and WireInvariant look on.
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_power_cut_anywhere_between_leaving_and_coming_back_does_no_harm()
     {
         int cuts = 0;

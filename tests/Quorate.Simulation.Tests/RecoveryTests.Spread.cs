@@ -11,6 +11,7 @@ namespace Quorate.Simulation.Tests;
 public sealed partial class RecoveryTests
 {
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_step_on_one_of_three_standby_replicas_is_not_relied_on()
     {
         using var region = new SpreadRegion(participants: 3);
@@ -73,6 +74,7 @@ public sealed partial class RecoveryTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Slow")]
     public void A_standby_replica_stays_until_its_successor_is_current(bool hasSnapshot)
     {
         using var region = new SpreadRegion(participants: 1);
@@ -88,6 +90,7 @@ public sealed partial class RecoveryTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_takeover_is_refused_if_a_dropped_standby_replica_was_ahead_of_its_successor()
     {
         using var region = new SpreadRegion(participants: 1);
@@ -111,6 +114,7 @@ public sealed partial class RecoveryTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Slow")]
     public void The_replicas_of_a_lost_or_removed_standby_member_are_rebuilt(bool isRemoved)
     {
         using var region = new SpreadRegion(participants: 1);
@@ -126,6 +130,7 @@ public sealed partial class RecoveryTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void An_upgraded_standby_region_drops_replicas_only_down_to_the_replication_factors()
     {
         using SimCluster cluster = StartWithStandby(standbys: 6);

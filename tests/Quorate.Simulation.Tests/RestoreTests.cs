@@ -26,6 +26,7 @@ public sealed class RestoreTests
     [InlineData("etcd", false)]
     [InlineData("etcd", true)]
     [InlineData("redis", false)]
+    [Trait("Category", "Slow")]
     public void Crashes_and_repeated_steps_do_no_harm_and_no_reader_sees_a_part(string name, bool isDefault)
     {
         MachineKind kind = SimKinds.Catalog.Find(name)!;

@@ -16,6 +16,7 @@ public sealed class SleepTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Slow")]
     public void A_dead_node_wakes_only_the_groups_that_it_led(bool isSilent)
     {
         for (ulong seed = 1; seed <= 4; seed++)

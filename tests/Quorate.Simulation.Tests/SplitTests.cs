@@ -106,6 +106,7 @@ public sealed partial class SplitTests
     [Theory]
     [InlineData(SplitReason.Size)]
     [InlineData(SplitReason.Load)]
+    [Trait("Category", "Slow")]
     public void A_shard_splits_by_itself_only_if_that_divides_its_size_or_load(SplitReason reason)
     {
         TimeSpan within = TimeSpan.FromSeconds(60);
@@ -249,12 +250,14 @@ public sealed partial class SplitTests
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(true, true)]
+    [Trait("Category", "Slow")]
     public void A_takeover_keeps_all_keys_at_every_step_of_missed_splits(bool parentSnapshot, bool mapSnapshot) =>
         TakeOverAtEveryStep(parentSnapshot, mapSnapshot, shards: 2);
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Slow")]
     public void A_takeover_keeps_all_keys_at_every_step_of_a_missed_conversion(bool needsSnapshots) =>
         TakeOverAtEveryStep(needsSnapshots, needsSnapshots, shards: 1);
 

@@ -10,6 +10,7 @@ public sealed class TransactionTests
     private static readonly ImmutableArray<string> Keyspaces = ["red", "green"];
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_seed_gives_the_same_run_twice()
     {
         SimResult run = SimRun.Execute(TransactionScenario.Plan(1));
@@ -19,6 +20,7 @@ public sealed class TransactionTests
 
     // Goal: the check of the histories can fail. It accepts transactions, and rejects the same parts one by one.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Only_transactions_are_strictly_serializable()
     {
         SimResult atomic = SimRun.Execute(Lists(isAtomic: true));

@@ -18,6 +18,7 @@ public sealed class VotesTests
     // Goal: five of eight vote; a vote passes on when its holder is silent, leaves or is removed; nobody is taken for a learner; and when five are left, all vote. All of it holds after a
     // power cut.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Votes_pass_on_and_nobody_is_taken_for_a_learner()
     {
         using var cluster = SimCluster.Start(3, new SimOptions { Nodes = 5, Spares = 3, Joining = 3, ClusterGroup = true, PlacesCopies = true });
@@ -65,6 +66,7 @@ public sealed class VotesTests
 
     // Goal: a vote goes to who can take it: not to a member that is there and whose replica is being filled.
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_vote_does_not_wait_for_a_member_that_is_being_filled()
     {
         using var cluster = SimCluster.Start(5, new SimOptions { Nodes = 5, Spares = 3, Joining = 3, ClusterGroup = true, PlacesCopies = true, LogRetainBytes = 1_000, FlushEntries = 20 });
@@ -89,6 +91,7 @@ public sealed class VotesTests
     // Goal: three of five votes are lost at once. Then nothing is placed, and keyspaces are served as before: who hears no leader of the cluster's own group does not hand on what it leads all
     // the time.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Without_a_majority_of_votes_keyspaces_are_served_in_peace()
     {
         using var cluster = SimCluster.Start(6, new SimOptions { Nodes = 5, Spares = 3, Joining = 3, Keyspaces = 3, ClusterGroup = true, PlacesCopies = true });

@@ -35,6 +35,7 @@ public sealed class WindowsFilesTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Slow")]
     public void Damaged_files_are_set_aside_once_they_are_closed(bool restarts)
     {
         using var cluster = SimCluster.Start(1, Options);

@@ -18,6 +18,7 @@ public sealed class RandomClientTests
     // third seed, the keyspace also moves between members.
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "Slow")]
     public void Each_publish_is_confirmed_and_delivered_once_and_in_order(int seed)
     {
         var random = new Prng((ulong)seed);
@@ -79,6 +80,7 @@ public sealed class RandomClientTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Damaged_conversations_get_valid_frames_and_leave_nothing_behind()
     {
         var errors = new HashSet<string>();

@@ -12,6 +12,7 @@ public sealed class BudgetTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "Slow")]
     public void Clients_see_the_same_with_any_budget(int seed)
     {
         var tiny = new Clients(seed, StepBudgets.Of(1 + (seed % 2), 1 + (seed % 5)));

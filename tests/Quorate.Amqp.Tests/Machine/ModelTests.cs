@@ -25,6 +25,7 @@ public sealed class ModelTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "Slow")]
     public void Replicas_agree_and_release_everything(int seed)
     {
         _random = new((ulong)seed);

@@ -59,6 +59,7 @@ public sealed class StreamClusterTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task The_stream_of_sites_continues_without_the_first_site()
     {
         await CreateAsync("--sites 3");

@@ -24,6 +24,7 @@ public sealed class TableAccessTests
     private readonly DynamoDbSample _kind = new();
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_request_needs_a_fresh_signature_of_a_valid_key_over_its_body_and_its_operation()
     {
         await using var cluster = new KindCluster([_kind], "a");

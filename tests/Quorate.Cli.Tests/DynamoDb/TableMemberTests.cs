@@ -36,6 +36,7 @@ public sealed class TableMemberTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_site_whose_clock_runs_ahead_expires_nothing()
     {
         using KindConnection a = await CreateAsync("--sites 3");
@@ -58,6 +59,7 @@ public sealed class TableMemberTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_member_that_starts_first_does_not_trust_the_dates_that_it_gave_its_own_site()
     {
         (await CreateAsync("--sites 3")).Dispose();
@@ -145,6 +147,7 @@ public sealed class TableMemberTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task The_stream_that_the_sites_share_counts_toward_the_quota()
     {
         const int Quota = 1_000_000;

@@ -18,6 +18,7 @@ public sealed class KindCredentialTests
     private static readonly string[] AddRoot = ["user add root:of-cluster", "user grant-role root root"];
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_restore_into_a_running_cluster_brings_back_no_credential_and_no_right()
     {
         await using RightsCluster rights = await StartAsync(Kinds);
@@ -80,6 +81,7 @@ public sealed class KindCredentialTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_restore_never_opens_a_keyspace_that_required_a_login()
     {
         await using var cluster = new KindCluster(Kinds, "a");
@@ -199,6 +201,7 @@ public sealed class KindCredentialTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task SCRAM_transactions_and_the_console_accept_both_passwords_of_a_rotation()
     {
         KindSample kafka = Sample("kafka");

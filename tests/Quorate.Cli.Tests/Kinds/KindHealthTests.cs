@@ -121,6 +121,7 @@ public sealed class KindHealthTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Slow")]
     public async Task A_full_disk_fails_health_but_not_liveness_and_data_can_be_deleted(bool lacksInodes)
     {
         long free = 1L << 40;

@@ -11,6 +11,7 @@ public sealed class KindOfflineRestoreTests
     private static readonly (SettingKey, string)[] ThreeLoops = [(SettingKeys.Loops, "3")];
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_data_directory_that_is_restored_from_dumps_has_their_state()
     {
         KindSample[] kinds = [.. KindSample.All];

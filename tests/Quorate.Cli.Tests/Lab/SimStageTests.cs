@@ -38,6 +38,7 @@ public sealed class SimStageTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Slow")]
     public void A_live_run_and_its_file_have_one_trace_hash(bool slowTimers)
     {
         using var stage = new SimStage(Start with { HasSlowTimers = slowTimers, HasLocks = true });
@@ -111,6 +112,7 @@ public sealed class SimStageTests
 
     // Goal: back in time all is as it was; whoever acts there begins another run, and the first stays.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Acting_in_the_past_begins_another_run_and_the_old_one_stays()
     {
         using var stage = new SimStage(Start);

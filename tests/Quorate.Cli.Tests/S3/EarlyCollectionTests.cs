@@ -16,6 +16,7 @@ public sealed class EarlyCollectionTests
     [Theory]
     [InlineData(16 * MiB, 0)]
     [InlineData(1024 * MiB, 8 * MiB)]
+    [Trait("Category", "Slow")]
     public async Task Overwrites_fill_neither_the_disk_nor_the_quota(long diskBytes, long quotaBytes)
     {
         string? root = null;
@@ -34,6 +35,7 @@ public sealed class EarlyCollectionTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_download_outlasts_the_skipped_grace_period_of_its_object()
     {
         await using var cluster = new KindCluster([Kind], "a")

@@ -71,6 +71,7 @@ public sealed class PublicBucketTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task The_lock_lists_the_buckets_of_another_member_and_a_recovery_keeps_an_exemption()
     {
         await using var cluster = new KindCluster([_kind], "a", "b");
@@ -111,6 +112,7 @@ public sealed class PublicBucketTests
     [Theory]
     [InlineData(true, 200)]
     [InlineData(false, 403)]
+    [Trait("Category", "Slow")]
     public async Task An_exemption_is_restored_with_the_lock_and_not_with_the_keyspace(bool hasDefault, int status)
     {
         await using var old = new KindCluster([_kind], "a");

@@ -12,6 +12,7 @@ public sealed class S3AccessKeyTests
     [Theory]
     [InlineData("keyspace")]
     [InlineData("cluster")]
+    [Trait("Category", "Slow")]
     public async Task Users_manage_their_own_keys_which_end_with_them(string scope)
     {
         var kind = new S3Sample();

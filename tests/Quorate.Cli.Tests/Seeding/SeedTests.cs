@@ -64,6 +64,7 @@ public sealed class SeedTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Three_members_seed_a_locked_cluster_once_and_a_restart_undoes_nothing()
     {
         // With one replica, the applying member must reach some keyspaces through another member.
@@ -138,6 +139,7 @@ public sealed class SeedTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task One_member_without_the_flag_prevents_a_reset_and_keeps_nobody_from_starting()
     {
         await File.WriteAllTextAsync(_file, "keyspaces: [{name: r, kind: redis, shards: 3, replicas: 1}]", Stop);
@@ -156,6 +158,7 @@ public sealed class SeedTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_keyspace_that_has_grown_is_reset_and_loses_replicas_only_then()
     {
         await File.WriteAllTextAsync(_file, "keyspaces: [{name: r, kind: redis, shards: 1, replicas: 1}]", Stop);
@@ -202,6 +205,7 @@ public sealed class SeedTests : IAsyncDisposable
 
     [Fact]
     [ExpectsErrors("start-failed")]
+    [Trait("Category", "Slow")]
     public async Task A_member_is_not_ready_until_it_has_finished_what_another_member_began()
     {
         (SettingKey, string)[] flags = [Listen("s3"), Listen("dynamodb"), Listen("amqp"), (SettingKeys.Seed, _file)];

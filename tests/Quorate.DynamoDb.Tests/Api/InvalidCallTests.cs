@@ -91,6 +91,7 @@ public sealed class InvalidCallTests : ApiDoor
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task No_value_in_any_place_of_a_request_fails_the_server()
     {
         foreach ((string operation, string request) in Valid)

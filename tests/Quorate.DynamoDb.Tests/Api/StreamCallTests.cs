@@ -9,6 +9,7 @@ public sealed class StreamCallTests : ApiDoor
     private const string Enable = "'StreamSpecification':{'StreamEnabled':true,'StreamViewType':'KEYS_ONLY'}";
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Earlier_streams_are_listed_and_read_for_a_day()
     {
         Door.Node.Started = DateTimeOffset.UnixEpoch;

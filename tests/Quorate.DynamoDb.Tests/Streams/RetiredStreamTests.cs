@@ -73,6 +73,7 @@ public sealed class RetiredStreamTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Retired_streams_count_toward_their_own_limit_and_not_as_tables()
     {
         var shard = new TableHarness();

@@ -21,6 +21,7 @@ public sealed class RandomNetworkTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "Slow")]
     public void A_changing_group_stays_consistent_and_recovers(ulong seed) => new Run(seed, changesMembership: true).Play(5_000);
 
     // Goal: as long as all members can be asked, a replica whose disk goes back in time breaks no promise.

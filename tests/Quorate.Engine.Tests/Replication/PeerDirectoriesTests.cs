@@ -9,6 +9,7 @@ public sealed class PeerDirectoriesTests
 {
     // Goal: a node that has met very many others in its life starts again.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Whoever_was_met_is_known_after_a_restart_however_many_there_were()
     {
         var disk = new SimDisk();

@@ -76,6 +76,7 @@ public sealed class PlacementPlanTests
     [InlineData(4, 3)]
     [InlineData(7, 3)]
     [InlineData(11, 5)]
+    [Trait("Category", "Slow")]
     public void The_next_member_gets_its_share_and_nothing_else_moves(int members, int copies)
     {
         var cluster = new PlannedCluster(members, shards: 120, copies);

@@ -29,6 +29,7 @@ public class KeyValueOnEngineTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
+    [Trait("Category", "Slow")]
     public void The_machine_answers_as_the_model_does_on_the_engine(ulong seed)
     {
         var prng = new Prng(seed);

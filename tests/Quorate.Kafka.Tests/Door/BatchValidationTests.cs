@@ -219,6 +219,7 @@ public sealed class BatchValidationTests : IDisposable
     // Random batches are damaged before or after compression, and get a correct checksum, as from a faulty producer.
     [Theory]
     [MemberData(nameof(Codecs))]
+    [Trait("Category", "Slow")]
     public void Whatever_is_accepted_can_be_read(int codec)
     {
         (int accepted, int refused) = (0, 0);

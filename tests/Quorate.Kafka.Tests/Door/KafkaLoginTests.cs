@@ -49,6 +49,7 @@ public sealed class KafkaLoginTests : IDisposable
     [InlineData("SCRAM-SHA-512", "alice", "alice", true)]
     [InlineData("SCRAM-SHA-256", "alice", "wrong", false)]
     [InlineData("SCRAM-SHA-512", "nobody", "alice", false)]
+    [Trait("Category", "Slow")]
     public async Task Passwords_are_proved_without_being_told(string mechanism, string user, string password, bool isRight)
     {
         await _door.Node.AddUsersAsync();

@@ -77,6 +77,7 @@ public sealed class MessageTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Category", "Slow")]
     public async Task The_door_withstands_random_and_damaged_requests(ulong seed)
     {
         var random = new Prng(seed);

@@ -115,6 +115,7 @@ public sealed class StreamPageTests : IAsyncLifetime
     [Theory]
     [InlineData("latest", 0)]
     [InlineData("earliest", 23)]
+    [Trait("Category", "Slow")]
     public async Task A_long_search_stops_and_can_be_continued(string position, int offset)
     {
         byte[] large = new byte[3 * 1024 * 1024];

@@ -169,6 +169,7 @@ public sealed class ConsumerProtocolTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Category", "Slow")]
     public void No_sequence_of_requests_gives_a_partition_two_holders(ulong seed)
     {
         (var random, var other, int shared) = (new Prng(seed), new GroupsHarness(), 0);

@@ -88,6 +88,7 @@ public sealed class RetentionTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void However_much_is_to_go_a_step_is_small()
     {
         _streams.Create("t", 1, ("retention.ms", Text(Hour)), ("retention.bytes", Text(1_000_000_000)));

@@ -25,6 +25,7 @@ public sealed partial class SchemaFuzzTests
     [InlineData(SchemaType.Json, null)]
     [InlineData(SchemaType.Protobuf, "order")]
     [InlineData(SchemaType.Protobuf, "legacy")]
+    [Trait("Category", "Slow")]
     public void Text_with_changed_tokens(SchemaType type, string? file)
     {
         string text = file is null ? Quoted(type == SchemaType.Avro ? AvroOrder : JsonOrder) : ProtoText(file);
@@ -50,6 +51,7 @@ public sealed partial class SchemaFuzzTests
     [Theory]
     [InlineData("order")]
     [InlineData("legacy")]
+    [Trait("Category", "Slow")]
     public void Descriptors_with_changed_bytes(string file)
     {
         Schema original = Proto(ProtoText(file));

@@ -63,6 +63,7 @@ public sealed class SchemaLimitTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_comparison_with_too_many_pairs_is_undecided()
     {
         AssertProblem("cannot be decided", Choice(i => i), Choice(i => 1999 - i));
@@ -78,6 +79,7 @@ public sealed class SchemaLimitTests
         Json("{'patternProperties':{'(.*a.{0,30}){30}c':true}}"));
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Ten_thousand_fields_are_within_the_limits() => Assert.All(
         [
             Avro("{'type':'record','name':'shop.Order','fields':["

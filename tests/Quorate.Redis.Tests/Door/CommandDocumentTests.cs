@@ -23,6 +23,7 @@ public sealed class CommandDocumentTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Scripts_are_refused_only_what_the_flags_or_the_manual_say()
     {
         RespClient client = new DoorCluster().Connect(0);

@@ -156,6 +156,7 @@ public sealed class CrossSlotTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task What_is_too_large_is_refused_and_changes_nothing()
     {
         string value = new('x', 11_000_000);

@@ -58,6 +58,7 @@ public sealed class DraftTests
     [InlineData(6, true, false, 3000)]
     [InlineData(7, false, false, 3000)]
     [InlineData(8, true, true, 3000)]
+    [Trait("Category", "Slow")]
     public async Task Random_transactions_have_the_results_of_one_shard(
         ulong seed, bool isAway, bool pauses = false, int pieceBytes = 0)
     {
@@ -359,6 +360,7 @@ public sealed class DraftTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_command_with_more_keys_than_a_shard_has_locks_is_atomic()
     {
         string[] keys = [.. Enumerable.Range(0, 50_000).Select(static i => $"k{i}")];
@@ -442,6 +444,7 @@ public sealed class DraftTests
 
     // Applies commands at once. One that meets a lock has no effect.
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Commands_with_very_many_keys_are_atomic_and_count_each_key_once()
     {
         string[] keys = [.. Enumerable.Range(0, 120_000).Select(static i => $"key{i}")];

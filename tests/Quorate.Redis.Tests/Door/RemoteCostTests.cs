@@ -51,6 +51,7 @@ public sealed class RemoteCostTests
     [InlineData("", "XADD a #-1 f v", "XDEL a #-1", 2, 8)]
     [InlineData("BF.MADD a", "m#", "BF.EXISTS a m#", 5, 200)]
     [InlineData("BITFIELD a", "SET u8 1#00 1", "GETBIT a 1#00", 3, 250)]
+    [Trait("Category", "Slow")]
     public async Task Many_commands_share_their_questions(
         string fill, string element, string command, int questions, int kibibytes)
     {
@@ -83,6 +84,7 @@ public sealed class RemoteCostTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_script_whose_reads_depend_on_each_other_runs_a_few_times()
     {
         await FillAsync("HSET a", "# #");

@@ -25,6 +25,7 @@ public sealed class UnreadPipelineTests
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact(Timeout = 120_000)]
+    [Trait("Category", "Slow")]
     public async Task Every_command_is_answered_in_order()
     {
         var budget = new BacklogBudget(new(), 64 * MiB, TimeSpan.Zero);

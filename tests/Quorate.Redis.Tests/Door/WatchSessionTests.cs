@@ -45,6 +45,7 @@ public sealed class WatchSessionTests
         await _client.DoTogether("MULTI", "INCR n", "PING", "INCR n", "EXEC"));
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Exec_does_nothing_after_a_watch_that_was_refused()
     {
         _node.Outcome = RequestOutcome.TooBusy;

@@ -37,6 +37,7 @@ public sealed class AnyScriptTests
     ];
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Any_call_ends_with_a_result_an_error_or_a_limit()
     {
         var runtime = new LuaRuntime();
@@ -53,6 +54,7 @@ public sealed class AnyScriptTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Any_text_compiles_or_is_refused_and_what_compiles_runs()
     {
         var random = new Prng(5);

@@ -28,6 +28,7 @@ public sealed class LimitTests
     [InlineData("local s = string.rep('x', 1e6) local t = {} for i = 1, 1000 do t[i] = s end return table.concat(t)", Memory)]
     [InlineData("return string.rep('x', 1e5):gsub('x', string.rep('y', 1e5))", Memory)]
     [InlineData("local function f(...) return f(1, ...) end f()", Steps)]
+    [Trait("Category", "Slow")]
     public void A_script_that_does_too_much_is_ended_and_says_why(string script, string reason)
     {
         LuaResult result = Run(script);

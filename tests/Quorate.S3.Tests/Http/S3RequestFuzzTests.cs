@@ -16,6 +16,7 @@ public sealed class S3RequestFuzzTests
     ];
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_damaged_request_causes_no_exception_no_server_error_and_no_leak()
     {
         var codes = new HashSet<string>();

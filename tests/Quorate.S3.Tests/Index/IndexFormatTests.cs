@@ -55,6 +55,7 @@ public class IndexFormatTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_damaged_command_leaves_only_well_formed_rows()
     {
         (var index, var random) = (new IndexHarness(), new Prng(1));

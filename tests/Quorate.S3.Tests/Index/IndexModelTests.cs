@@ -14,9 +14,11 @@ public class IndexModelTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Category", "Slow")]
     public void The_index_agrees_with_a_model_and_leaves_no_garbage(ulong seed) => Run(new(), seed, static _ => { });
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void The_index_agrees_with_a_model_through_flushes_and_compactions()
     {
         var machine = new IndexMachine();

@@ -33,6 +33,7 @@ public sealed class BackupEncryptionTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Any_content_returns_whole_and_no_changed_file_is_accepted()
     {
         BackupKeys keys = KeysOf(1);

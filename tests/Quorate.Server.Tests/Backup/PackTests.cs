@@ -25,6 +25,7 @@ public sealed class PackTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Every_backup_equals_its_view_whatever_is_written_flushed_or_deleted()
     {
         using var shard = new BackedUpShard(rows: 200, valueBytes: 20);
@@ -83,6 +84,7 @@ public sealed class PackTests : IDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(100)]
+    [Trait("Category", "Slow")]
     public async Task A_long_schedule_has_no_costly_backup_and_bounded_storage_and_requests(int changes)
     {
         const int Rows = 10_000;

@@ -33,6 +33,7 @@ public sealed class ProportionalWorkTests(ITestOutputHelper output)
     [InlineData("dynamodb", 1, 0)]
     [InlineData("dynamodb", 2, 0)]
     [InlineData("dynamodb", 1, 2)]
+    [Trait("Category", "Slow")]
     public async Task Work_does_not_grow_with_unrelated_data_or_clients(string name, int shards, int sites)
     {
         KindSample kind = KindSample.All.Single(one => one.Name == name);

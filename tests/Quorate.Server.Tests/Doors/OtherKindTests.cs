@@ -49,6 +49,7 @@ public class OtherKindTests
     [Theory]
     [InlineData(true, "DirectPathOf Open StartWatches WriteMetrics")]
     [InlineData(false, "")]
+    [Trait("Category", "Slow")]
     public async Task The_code_of_etcds_door_runs_only_for_an_etcd_keyspace(bool isEtcd, string expectedCalls)
     {
         var api = new RecordingKeyApi(Services.Keys);
@@ -70,6 +71,7 @@ public class OtherKindTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Users_and_alarms_are_those_of_every_kind()
     {
         var node = new FakeNode(TinyMachine.Kind);

@@ -17,6 +17,7 @@ public sealed class ShardIdTests
     private static readonly DynamoDbSample Kind = new();
 
     [Fact]
+    [Trait("Category", "Slow")]
     public Task The_children_of_each_split_follow_all_known_shards_and_no_listing_is_throttled() =>
         SimKindCluster.RunAsync([Kind], shards: 2, async cluster =>
         {

@@ -77,6 +77,7 @@ public sealed class MasterKeysTests : IDisposable
             Assert.Throws<MasterKeyException>(() => MasterKeys.Load("--key", null, command))));
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_child_that_keeps_the_output_open_does_not_fail_the_command() => Assert.NotNull(
         MasterKeys.Load("--key", null, $"sh -c 'echo {First}; while test -e {_file}; do sleep 1; done &'"));
 

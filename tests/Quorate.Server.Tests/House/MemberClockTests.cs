@@ -51,6 +51,7 @@ public sealed class MemberClockTests
         .Where(static type => !type.IsNested);
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Only_the_listed_code_uses_the_clock_of_the_system()
     {
         (Type Type, MethodBase Call)[] uses =

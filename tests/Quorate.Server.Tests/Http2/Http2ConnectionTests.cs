@@ -313,6 +313,7 @@ public class Http2ConnectionTests
 
     // Goal: a silent client is asked whether it is there, and let go if it does not say so.
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Silent_clients_are_pinged_and_let_go()
     {
         await using EtcdDoor door = await EtcdDoor.Open(

@@ -14,6 +14,7 @@ public sealed class KindClockTests
     private static long Now => DateTimeOffset.UtcNow.ToUnixTimeSeconds();
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_leader_with_a_wrong_clock_dates_everything_by_the_others()
     {
         await using var cluster = new KindCluster(KindSample.All, "a", "b", "c");
@@ -48,6 +49,7 @@ public sealed class KindClockTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task No_date_stands_still_while_a_member_is_paused()
     {
         await using var cluster = new KindCluster(KindSample.All, "a");

@@ -9,6 +9,7 @@ namespace Quorate.Server.Tests.Kinds;
 public sealed partial class KindContractTests
 {
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_user_rotates_its_password_and_each_session_ends_with_the_password_that_opened_it()
     {
         var date = new ShiftedDate();

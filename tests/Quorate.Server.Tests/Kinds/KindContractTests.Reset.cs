@@ -14,6 +14,7 @@ public sealed partial class KindContractTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Slow")]
     public async Task A_reset_removes_data_users_the_lock_and_added_keyspaces(bool isSpreadOut)
     {
         await using var cluster = new KindCluster(KindSample.All, isSpreadOut ? ["a", "b", "c"] : ["a"])

@@ -138,6 +138,7 @@ public sealed partial class KindContractTests
     // The host logs an exception that leaves a door as an error.
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public async Task The_door_refuses_random_bytes(string name)
     {
         KindSample kind = Sample(name);
@@ -159,6 +160,7 @@ public sealed partial class KindContractTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public async Task Malformed_parts_of_transactions_are_refused_or_the_manual_excludes_the_kind(string name)
     {
         await using KindDoor door = await KindDoor.OpenAsync(Sample(name));
@@ -229,6 +231,7 @@ public sealed partial class KindContractTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_member_serves_a_keyspace_without_a_replica_and_after_it_has_lost_one()
     {
         KindSample[] kinds = [.. Names.Select(Sample)];
@@ -259,6 +262,7 @@ public sealed partial class KindContractTests
 
     // All members stall, so each write meets a stalled member wherever the only replica is. Forwarding needs no loop.
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_write_that_is_forwarded_to_a_stalled_member_ends()
     {
         KindSample[] kinds = [.. Names.Select(Sample)];
@@ -289,6 +293,7 @@ public sealed partial class KindContractTests
     // The node applies the writes and reports that it does not know. The ledger finds a refused or repeated one.
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public async Task An_unknown_outcome_is_never_reported_as_a_refusal(string name)
     {
         await using KindDoor door = await KindDoor.OpenAsync(Sample(name));
@@ -405,6 +410,7 @@ public sealed partial class KindContractTests
         });
 
     [Fact]
+    [Trait("Category", "Slow")]
     public Task An_anonymous_client_can_do_nothing_once_a_login_is_required() =>
         OnOneServerAsync(KindSample.All, static async (cluster, kind) =>
         {
@@ -432,6 +438,7 @@ public sealed partial class KindContractTests
 
     // This also shows that the requests which an anonymous client is denied are served without authentication.
     [Fact]
+    [Trait("Category", "Slow")]
     public Task Every_verb_has_a_metric_and_a_row_in_the_manual() =>
         OnOneServerAsync(KindSample.All, static async (cluster, kind) =>
         {

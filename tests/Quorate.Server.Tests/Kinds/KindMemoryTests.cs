@@ -59,6 +59,7 @@ public sealed class KindMemoryTests
     // The large requests lack their last byte at first, so all of them are under way at once.
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public async Task Clients_that_send_much_stay_within_the_budget_and_are_all_served(string name)
     {
         KindSample kind = KindSample.All.Single(one => one.Name == name);

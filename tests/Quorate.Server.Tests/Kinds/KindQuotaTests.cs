@@ -30,6 +30,7 @@ public sealed class KindQuotaTests
     // A slow start lets a kind with volumes put them on all members. The burst then fits between two periodic reports.
     [Theory]
     [MemberData(nameof(Layouts))]
+    [Trait("Category", "Slow")]
     public Task Writes_stop_near_the_quota_and_resume_after_a_deletion(string name, int shards)
     {
         KindSample kind = Kinds.Single(one => one.Name == name);

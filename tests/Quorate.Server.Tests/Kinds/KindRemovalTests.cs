@@ -22,6 +22,7 @@ public sealed class KindRemovalTests
 
     [Theory]
     [MemberData(nameof(Shapes))]
+    [Trait("Category", "Slow")]
     public Task Every_deletion_and_expiry_frees_its_space(string name, string shape)
     {
         KindSample kind = Kinds.Single(one => one.Name == name);
@@ -41,6 +42,7 @@ public sealed class KindRemovalTests
 
     [Theory]
     [MemberData(nameof(Shapes))]
+    [Trait("Category", "Slow")]
     public Task An_idle_full_keyspace_does_not_rewrite_its_tables(string name, string shape)
     {
         KindSample kind = Kinds.Single(one => one.Name == name);

@@ -19,6 +19,7 @@ public sealed class KindThrottleTests
     private static readonly TimeSpan Time = Eventually.Deadline;
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Every_kind_obeys_the_limits_and_loses_nothing()
     {
         await using var cluster = new KindCluster(KindSample.All, "a") { IsSteady = true };
@@ -157,6 +158,7 @@ public sealed class KindThrottleTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task The_client_port_limits_data_requests_and_never_the_operator_or_keep_alives()
     {
         await using var cluster = new KindCluster([], "a") { IsSteady = true };

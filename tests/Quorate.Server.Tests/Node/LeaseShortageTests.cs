@@ -18,6 +18,7 @@ public sealed class LeaseShortageTests
     // Goal: no disk that is nearly full keeps an owner from its lease, the leader's nor that of the node it asks; what gives back
     // space is taken too, and what needs some is not.
     [Fact]
+    [Trait("Category", "Slow")]
     public void With_nearly_full_disks_leases_are_renewed_and_space_is_given_back()
     {
         using var nodes = Start(3);
@@ -39,6 +40,7 @@ public sealed class LeaseShortageTests
 
     // Goal: what nobody renews ends, though the leader's disk is nearly full.
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_lease_ends_on_a_nearly_full_disk()
     {
         using var nodes = Start(1);

@@ -33,6 +33,7 @@ public sealed class LostFileTests
     [InlineData("shards/1", "move")]
     [InlineData("shards/1", "replace")]
     [InlineData("shards/1/gen-000001", "delete")]
+    [Trait("Category", "Slow")]
     public async Task An_idle_node_notices_the_loss(string path, string how)
     {
         SkipIfUnsupported(path, how);

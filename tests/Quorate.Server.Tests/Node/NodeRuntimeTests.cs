@@ -77,6 +77,7 @@ public sealed class NodeRuntimeTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Two_of_three_go_on_without_a_killed_leader_which_catches_up_when_it_is_back()
     {
         using Nodes nodes = new Nodes(3).StartAll();

@@ -118,6 +118,7 @@ public sealed class RoutedCallTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Slow")]
     public async Task Only_a_member_that_has_caught_up_denies_a_keyspace(bool isGateway)
     {
         await using MemberDoors members = await MemberDoors.Open(
@@ -329,6 +330,7 @@ public sealed class RoutedCallTests
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
+    [Trait("Category", "Slow")]
     public async Task Streams_end_when_a_member_stops(int stopping)
     {
         await using MemberDoors members = await MemberDoors.Open(2);
@@ -394,6 +396,7 @@ public sealed class RoutedCallTests
 
     // Goal: whoever serves judges the client by what it shows: its token, or the name in its certificate, which only another member may tell; a client that says so itself is nobody.
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Users_are_who_they_were_at_the_first_member()
     {
         using var authority = new TestAuthority();

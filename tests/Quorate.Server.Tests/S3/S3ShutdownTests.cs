@@ -13,6 +13,7 @@ public sealed class S3ShutdownTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Slow")]
     public async Task A_forwarded_upload_finishes_while_either_member_stops(bool stopsHolder)
     {
         var kind = new S3Sample();

@@ -10,6 +10,7 @@ public sealed class LockBruteForceTests
     // Method: random small histories of three clients, tokens mostly rising. What it proves, rule by rule, is looked for at every instant
     // and in every pair: the same rules must be broken. And it never accuses where some lock server, tried out in all ways, explains all.
     [Fact]
+    [Trait("Category", "Slow")]
     public void It_agrees_with_every_instant_every_pair_and_every_server()
     {
         var random = new Prng(31);

@@ -11,6 +11,7 @@ public sealed class LogBruteForceTests
     // Method: small histories of a real log, as they are and with one thing changed. Each rule is looked for in all pairs: it accuses
     // exactly where one is broken. And it never accuses where some order of all operations, tried out on a list, gives every answer.
     [Fact]
+    [Trait("Category", "Slow")]
     public void It_agrees_with_every_pair_and_every_order()
     {
         var random = new Prng(33);

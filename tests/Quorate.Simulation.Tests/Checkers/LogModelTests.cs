@@ -90,6 +90,7 @@ public sealed class LogModelTests
     [InlineData("lose")]
     [InlineData("double")]
     [InlineData("swap")]
+    [Trait("Category", "Slow")]
     public void Random_clients_of_a_log(string defect)
     {
         int accused = 0;

@@ -138,6 +138,7 @@ public sealed class RegisterModelTests
 
     // Goal: unknown outcomes and many clients cost no search when values are unique.
     [Fact]
+    [Trait("Category", "Slow")]
     public void A_hundred_thousand_operations_over_a_hundred_keys()
     {
         RegisterStep[] steps = RegisterStep.FromRegister(new Prng(9), 100_000, clients: 50, keys: 100, unique: true);

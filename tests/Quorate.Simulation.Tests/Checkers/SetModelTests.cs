@@ -49,6 +49,7 @@ public sealed class SetModelTests
 
     // Goal: no answer is wrong. Method: small random histories against the definition, all orders of all subsets.
     [Fact]
+    [Trait("Category", "Slow")]
     public void It_agrees_with_all_permutations()
     {
         var random = new Prng(7);

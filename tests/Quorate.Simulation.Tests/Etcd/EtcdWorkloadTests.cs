@@ -29,6 +29,7 @@ public sealed class EtcdWorkloadTests
     // Goal: the file that is written is the history that was judged.
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public void The_history_is_written_and_read_back(int kind)
     {
         EtcdClientWorkload workload = All[kind]();
@@ -43,6 +44,7 @@ public sealed class EtcdWorkloadTests
 
     // Goal: the same seed gives the same run, continuations and broken connections included.
     [Fact]
+    [Trait("Category", "Slow")]
     public void The_same_seed_gives_the_same_trace()
     {
         for (ulong seed = 1; seed <= 4; seed++)
@@ -67,6 +69,7 @@ public sealed class EtcdWorkloadTests
 
     // Goal: connections that break leave writes of unknown outcome, or the fault does nothing.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Broken_connections_leave_writes_unknown()
     {
         var workload = new EtcdWorkload();

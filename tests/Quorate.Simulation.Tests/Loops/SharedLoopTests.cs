@@ -42,6 +42,7 @@ public sealed class SharedLoopTests
     // The leader stalls, so the writes of the kind's clients begin the long entry. Idle commands fill the rest.
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public void A_snapshot_replaces_a_half_applied_entry(string name)
     {
         SimKind kind = SimKinds.All.Single(known => known.Kind.Name == name);

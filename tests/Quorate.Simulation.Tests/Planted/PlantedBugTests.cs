@@ -48,6 +48,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
 
     // Goal: whoever changes a line in which a bug is planted learns it at once, not from the long tests.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Every_planted_bug_finds_its_place()
     {
         string[] problems = [.. PlantedBugs.All.Select(ProductSources.Judge).OfType<string>()];

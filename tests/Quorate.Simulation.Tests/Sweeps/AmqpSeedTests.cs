@@ -21,6 +21,7 @@ public sealed class AmqpSeedTests
         SimRun.Execute(Sweep.Plan("queues", 9)).TraceHash, SimRun.Execute(Sweep.Plan("queues", 9)).TraceHash);
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void One_unacknowledged_message_does_not_make_the_disk_grow()
     {
         using var cluster = SimCluster.Start(1, new() { Nodes = 1, Keyspaces = 1, KeyspaceKind = AmqpKind.Machine });

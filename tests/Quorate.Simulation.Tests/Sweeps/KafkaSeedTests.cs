@@ -6,6 +6,7 @@ namespace Quorate.Simulation.Tests.Sweeps;
 public sealed class KafkaSeedTests
 {
     [Fact]
+    [Trait("Category", "Slow")]
     public void Transactions_across_keyspaces_guard_offsets_and_follow_hashes() => Sweep.Run("kafka-shards", [31]);
 
     [Fact]

@@ -61,6 +61,7 @@ public sealed partial class TimerListTests
 
     // The list cannot find a period that has no name.
     [Fact]
+    [Trait("Category", "Slow")]
     public void No_long_period_is_written_into_a_call() => Assert.Empty(
         from project in Projects
         let folder = Directory.Exists(Repository.Path("src", $"Quorate.{project}"))

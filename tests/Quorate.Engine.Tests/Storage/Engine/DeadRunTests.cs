@@ -50,6 +50,7 @@ public sealed class DeadRunTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Slow")]
     public void The_head_of_a_queue_costs_the_same_under_continuous_churn(bool deletesRanges)
     {
         const int Length = 3000;
@@ -73,6 +74,7 @@ public sealed class DeadRunTests : IDisposable
 
     // Property: the owner and all views answer as a sorted map does, while rows come and go inside the known runs.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Dead_runs_change_no_answer()
     {
         for (ulong seed = 1; seed <= 12; seed++)

@@ -177,6 +177,7 @@ public sealed class EngineFaultTests
     [Theory]
     [InlineData(DiskFault.Full)]
     [InlineData(DiskFault.Failed)]
+    [Trait("Category", "Slow")]
     public void A_refusal_of_any_operation_in_a_job_loses_nothing(DiskFault fault)
     {
         int refusals = 0;

@@ -139,6 +139,7 @@ public sealed class GarbageTests : IDisposable
     // Property: purges change no answer, whenever they run or fail, and after a crash. Level 0 stays large, because
     // a purge there changes the order of the files.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Purges_change_no_answer()
     {
         for (ulong seed = 1; seed <= 60; seed++)

@@ -33,6 +33,7 @@ public sealed class LargeValueTests
     [Theory]
     [InlineData(4_000)]
     [InlineData(16_000)]
+    [Trait("Category", "Slow")]
     public void Overwrites_take_few_writes_and_bounded_space(int keys)
     {
         using StorageEngine engine = Open();

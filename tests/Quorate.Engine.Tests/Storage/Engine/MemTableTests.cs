@@ -147,6 +147,7 @@ public sealed class MemTableTests
     [Theory]
     [InlineData(3)]
     [InlineData(50_000)]
+    [Trait("Category", "Slow")]
     public async Task Readers_find_every_version_while_the_index_changes(int distinctKeys)
     {
         var random = new Prng(11);

@@ -22,6 +22,7 @@ public sealed class QueueCompactionTests(ITestOutputHelper output)
 
     // Goal: a longer backlog costs no more compaction work per message. The last run shows the cost without skipping.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Work_per_message_does_not_grow_with_the_backlog()
     {
         double small = RunQueues(Scaled, backlog: 1_500).RowsPerMessage;
@@ -71,6 +72,7 @@ public sealed class QueueCompactionTests(ITestOutputHelper output)
     // Property: skipping changes no answer and leaves no overlap in a level, whenever jobs run, fail or are cut short
     // by a crash. Method: three writers advance through the keys, between the random steps of the model test.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Skipping_changes_no_answer()
     {
         int skipping = 0;

@@ -164,6 +164,7 @@ public sealed class ValueFileTests
 
     // Goal: streams that forget their oldest rows as they grow keep the disk as it is, with no other help than merges by size.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Streams_that_forget_their_oldest_rows_keep_their_size()
     {
         const int Streams = 20, Kept = 200, Bytes = 1000;
@@ -218,6 +219,7 @@ public sealed class ValueFileTests
 
     // Goal: a flipped bit anywhere in a value file is told, whoever meets it: a reader, a scrub, the receiver of a checkpoint.
     [Fact]
+    [Trait("Category", "Slow")]
     public void Every_flipped_bit_of_a_value_file_is_found()
     {
         var disk = new SimDisk();

@@ -36,6 +36,7 @@ public class WalCrashTests
     // The same with a second cut, in the recovery from the first.
     [Theory]
     [MemberData(nameof(Outcomes))]
+    [Trait("Category", "Slow")]
     public void A_power_cut_in_any_change_of_a_recovery_loses_nothing_either(string outcome)
     {
         for (long first = 20; first < 140; first += 17)
@@ -82,6 +83,8 @@ public class WalCrashTests
 
     // Property: a log answers as the model does, after any mix of batches, clean stops, crashes and refusals.
     [Fact]
+    [Trait("Category", "Slow")]
+    [Trait("Category", "Slow")]
     public void A_log_holds_what_the_model_holds_through_many_lives()
     {
         int lives = 0;

@@ -23,6 +23,7 @@ public sealed class WalDamageTests
     [InlineData(false, false)]
     [InlineData(true, true)]
     [InlineData(false, true)]
+    [Trait("Category", "Slow")]
     public void A_flipped_bit_is_told_or_does_no_harm(bool cleanStop, bool isEncrypted)
     {
         IFileSystem files = isEncrypted ? EncryptedDisk.Of(_disk) : _disk;
