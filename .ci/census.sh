@@ -19,7 +19,8 @@ expect_none() { awk -v message="$1" '{ print message ": " $0 } END { exit NR > 0
 
 check_class_times() {
   list_tests || return
-  comm -3 <(gate_tests | grep -E "^$in_lanes" | sed 's/\.[^.]*$//' | sort -u) <(cut -d' ' -f2 .ci/class-times | sort) |
+  comm -3 <(gate_tests | grep -E "^$in_lanes" | sed 's/\.[^.]*$//' | sort -u) \
+    <(cut -d' ' -f3 .ci/class-times | grep -E "^$in_lanes" | sort) |
     expect_none ".ci/class-times lacks this class, or has it although the gate does not run it"
 }
 
@@ -34,4 +35,23 @@ check_all_tests_ran() {
   list_tests || return
   sed -n 's/.*<TestMethod .* className="\([^"]*\)" name="\([^"]*\)".*/\1.\2/p' "$results"/tests-*/*.trx | sort -u |
     comm -13 - <(gate_tests) | expect_none "Neither the gate nor the soak runs this test"
+}
+
+# A Tested item names one fragment, which must select the test in its own project.
+check_tested_items() {
+  local project
+  list_tests || return
+  for project in tests/*.Tests/*.csproj; do
+    grep -iFf <(fragments_of "${by_folder[@]}") "$results/all-tests" | grep -F "$(basename "$project" .csproj)." |
+      grep -viFf <(sed -n 's/.*<Tested .* Tests="\([^"]*\)".*/\1/p' "$project") || true
+  done | expect_none "No Tested item lets .ci/run --changed select this test"
+}
+
+# Prints each test that the gate leaves out, after the part of the soak that runs it.
+soak_census() {
+  local part
+  list_tests || return
+  for part in "${!soak[@]}"; do
+    grep -iFf <(fragments_of "$part") "$results/all-tests" | sed "s/^/$part /"
+  done | LC_ALL=C sort
 }

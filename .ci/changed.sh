@@ -5,6 +5,7 @@
 base=${2:-$(git merge-base HEAD '@{upstream}' 2>/dev/null || echo HEAD)}
 git rev-parse --quiet --verify "$base^{commit}" >/dev/null || { echo "There is no commit '$base'." >&2; exit 2; }
 passes=artifacts/ci/passes
+not_soak=$(none $(fragments_of "${!soak[@]}" | grep -vxFf <(fragments_of "${by_folder[@]}")))
 
 mapfile -d '' paths < <(git diff -z --name-only --no-renames "$base" --; git ls-files -z --others --exclude-standard)
 .ci/select "${paths[@]}" >"$results/selected" || exit
@@ -17,7 +18,7 @@ quick_build() {
   { echo '<Solution>'; for project; do echo "<Project Path=\"$PWD/tests/$project/$project.csproj\" />"; done; echo '</Solution>'; } \
     >"$results/changed.slnx"
   compile "build without the analyzers" dotnet build "$results/changed.slnx" -warnaserror -v quiet \
-    -p:IsImplicitlyTriggeredBuild=true -p:OptimizeImplicitlyTriggeredBuild=true -p:ShouldUnsetParentConfigurationAndPlatform=false
+    -p:Precompile=false -p:ShouldUnsetParentConfigurationAndPlatform=false
 }
 
 # inputs PROJECT prints a hash of the project's filter, its assemblies, and the files that its tests may read.

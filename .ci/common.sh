@@ -5,6 +5,8 @@ exec </dev/null
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_CLI_UI_LANGUAGE=en
 # No process runs long enough to gain from the JIT's profiles, or has cores to spare for the server garbage collector.
 export DOTNET_TieredPGO=0 DOTNET_gcServer=0
+# MSBuild's workers end with their build. Otherwise they would stay, and no step would count their CPU time.
+export MSBUILDDISABLENODEREUSE=1
 
 # The parts of the soak. Each lists fragments of test names; the gate runs every test that matches none of them.
 declare -A soak=(
@@ -12,7 +14,7 @@ declare -A soak=(
   [faults]='Promises_hold_under_faults_of A_planted_bug_is_found Random_faults'
   [routines]='Tests.Routines.'
   [ageing]='Full_keyspaces_serve_reads_for_a_month'
-  [upgrades]='Older_releases_are_upgraded_directly Members_are_upgraded_one_after_the_other'
+  [upgrades]='.Older_releases_ Members_are_upgraded_one_after_the_other'
   [large-data]='LargeDataTests'
   [heap]='HeapReserveTests'
   [rights]='RightsMatrixTests'
@@ -40,10 +42,19 @@ declare -A soak=(
   [queue-backlog]='QueueBacklogTests'
   [queue-clients]='A_messaging_framework'
   [s3-clients]='A_further_S3_client'
-  [samples]='Quorate.Apps.Tests'
+  [samples]='Quorate.Apps.Tests Conformance.Tests.SampleTests.'
+  [lessons]='.LessonTests.A_lesson_keeps_its_word Browser.Tests.LessonsTests.'
+  [lab]='Browser.Tests.LabTests. .PictureTests. .LabReplayTests. .LabRunTests.Only_with_a_model .LabTests.Load_is_judged
+    .LabTests.The_load_deletes .LabTests.A_leader_that_is_cut_off_steps_down .LabTests.What_was_done_to_nodes'
+  [accessibility]='.AccessibilityTests.'
+  [benchmarks]='Conformance.Tests.BenchTests. .MicrobenchmarkTests. .CheckerSizeTests.
+    .A_hundred_thousand_transactions .A_hundred_thousand_operations_are_checked'
+  [sweeps]='.SwarmTests.Every_seed_of_the_sweep .EtcdWorkloadTests.Every_seed_of_the_sweep'
   [installs]='InstallTests'
   [bench-scripts]='BenchScriptTests'
 )
+# ".ci/run --changed" also runs the tests of these parts, if a Tested item of their project names a changed file.
+by_folder=(samples lessons lab accessibility benchmarks)
 # .ci/soak defines the six further parts.
 parts=$(printf '%s\n' "${!soak[@]}" seeds redis8 rabbitmq portable wine cross-publish | sort | xargs)
 
@@ -57,6 +68,9 @@ compiler=quorate-$(pwd | cksum | cut -d' ' -f1)
 # any FRAGMENT... and none FRAGMENT... print filters for "dotnet test".
 any() { printf '|FullyQualifiedName~%s' "$@" | cut -c2-; }
 none() { printf '&FullyQualifiedName!~%s' "$@" | cut -c2-; }
+
+# fragments_of PART... prints the fragments of those parts of the soak, one on each line.
+fragments_of() { local part; for part; do printf '%s\n' ${soak[$part]}; done; }
 
 # The CPU seconds of the compiler server, which is no child of the builds that it serves.
 compiler_seconds() { ps -o cputimes= -p "$(pgrep -f -- "-pipename:$compiler\$" | paste -sd,)" 2>/dev/null || echo 0; }
@@ -105,11 +119,17 @@ hash_sources() {
   } 2>&1 | sha256sum | cut -c1-32
 }
 
-# Installs what the tests need beside the build, which needs none of it. Sets $built to the hash of what it compiled.
+analyzed_build() {
+  dotnet build eng/StyleRules -warnaserror -v quiet -p:Analyze=true &&
+    dotnet build -warnaserror -v quiet "-p:StyleRules=$PWD/eng/StyleRules/bin/Debug/net10.0/StyleRules.dll"
+}
+
+# install_and_compile [--soak] installs what the tests need beside the build, which needs none of it. It sets $built to
+# the hash of what it compiled.
 install_and_compile() {
   built=$(hash_sources)
-  step "install the tests' programs" .ci/install &
-  compile "build with the analyzers" dotnet build -warnaserror -v quiet
+  step "install the tests' programs" .ci/install "$@" &
+  compile "build with the analyzers" analyzed_build
   local status=$?
   wait
   [ "$built" = "$(hash_sources)" ] || built=
@@ -135,15 +155,15 @@ native_binary() {
 # tests native|managed [ARGUMENT...] runs "dotnet test". Tests start thousands of servers, and the native binary is
 # ready in a tenth of the time. A test that makes no progress for $hang_timeout ends its run.
 tests() {
-  local binary=
+  local binary= folder
   if [ "$1" = native ]; then
     binary="$results/quorate"
     [ -e "$binary" ] || cp "$native" "$binary"
   fi
   shift
   # The runner names its file after the second in which it ends, so runs beside each other need folders of their own.
-  TESTED_BINARY="$binary" dotnet test "$@" --no-build --logger trx \
-    --results-directory "$(mktemp -d "$results/${trx:-tests}-XXXXXX")" \
+  folder=$(mktemp -d "$results/${trx:-tests}-XXXXXX")
+  TESTED_BINARY="$binary" TESTED_CPU_TIMES="$folder" dotnet test "$@" --no-build --logger trx --results-directory "$folder" \
     --blame-hang-timeout "$hang_timeout" --blame-hang-dump-type none
 }
 
@@ -158,11 +178,20 @@ all_results() { grep -ho '<UnitTestResult [^>]*' "$results/${trx:-tests}"-*/*.tr
 # outcomes OUTCOME prints the names of the tests that ended so, without the arguments of theories.
 outcomes() { all_results | grep " outcome=\"$1\"" | sed 's/.* testName="\([^"(]*\).*/\1/'; }
 
-# Prints the seconds that each test class took, and its name.
+# Prints the CPU seconds of each test class, its seconds of wall time, and its name. RecordsCpuTimeAttribute measures.
 class_times() {
-  all_results | sed -n 's/.* testName="\([^"(]*\)\.[^."(]*[("].* duration="\([0-9:.]*\)".*/\1:\2/p' |
-    awk -F: '{ sum[$1] += 3600 * $2 + 60 * $3 + $4 } END { for (name in sum) printf "%.0f %s\n", sum[name], name }' |
-    sort -k2
+  {
+    cat "$results"/tests-*/*.cpu 2>/dev/null | awk '{ print $2, $1, 0 }'
+    all_results | sed -n 's/.* testName="\([^"(]*\)\.[^."(]*[("].* duration="\([0-9:.]*\)".*/\1:\2/p' |
+      awk -F: '{ print $1, 0, 3600 * $2 + 60 * $3 + $4 }'
+  } | awk '{ cpu[$1] += $2; wall[$1] += $3 } END { for (name in cpu) printf "%.0f %.0f %s\n", cpu[name], wall[name], name }' |
+    LC_ALL=C sort -k3
+}
+
+# Prints the times of all steps and stages, and their sum.
+step_times() {
+  awk -v wall=$SECONDS '{ print } $7 == "CPU" { cpu += $5 } END { printf "== %5d s wall %5d s CPU  in all\n", wall, cpu }' \
+    "$results/times"
 }
 
 # Repeats the start of each failure's message, so that the end of a long log explains the result.
@@ -190,6 +219,8 @@ finish() {
   local passed failed skipped=0 name
   echo "== the slowest tests, in hours:minutes:seconds"
   all_results | sed -n 's/.* testName="\([^"]*\)".* duration="\([0-9:]*\).*/\2 \1/p' | sort -r | head -n 10
+  echo "== the costliest test classes, in seconds of CPU and wall time"
+  class_times | sort -rn | head -n 10
   grep -ho 'Measured: [^<]*' "$results"/tests-*/*.trx 2>/dev/null
   failure_messages
   label_failures
@@ -209,8 +240,7 @@ finish() {
     failed=$((failed + $(wc -l <"$results/failed-steps")))
   fi
   [ "$passed" -eq 0 ] && [ "$failed" -eq 0 ] && [ -z "${may_run_nothing:-}" ] && failed=1
-  cat "$results/times"
-  printf '== %5d s wall              in all\n' $SECONDS
+  step_times
   echo "$passed passed, $failed failed$([ $skipped -eq 0 ] || echo ", $skipped skipped")"
   [ "$failed" -eq 0 ]
 }

@@ -20,6 +20,18 @@ public sealed class SelectionTests
     public void A_file_selects_only_the_projects_that_test_it(string path, string projects) =>
         Assert.Equal(projects.Split(' '), Select(path).Select(static line => line.Split('.')[1]).Distinct());
 
+    [Theory]
+    [InlineData("src/Quorate/Lab/Lessons/01.json", "Conformance", ".LessonTests.")]
+    [InlineData("src/Kinds/Amqp/Verbs/Lesson/Worker.cs", "Cli", ".LessonTests.")]
+    [InlineData("src/Quorate/Lab/LabHost.cs", "Browser", ".LabTests.")]
+    [InlineData("src/Quorate.Admin/Dashboard/wwwroot/pages/lab.js", "Browser", ".AccessibilityTests.")]
+    [InlineData("samples/Lock/Program.cs", "Conformance", ".SampleTests.")]
+    [InlineData("samples/apps/Chat/Program.cs", "Apps", "Quorate.")]
+    [InlineData("src/Quorate/Bench/Engine/New.cs", "Conformance", ".BenchTests.")]
+    [InlineData("bench/Quorate.Benchmarks/Program.cs", "Conformance", ".MicrobenchmarkTests.")]
+    public void A_folder_selects_its_tests_that_the_gate_leaves_out(string path, string project, string tests) =>
+        Assert.Contains($"Quorate.{project}.Tests FullyQualifiedName~{tests}", Select(path));
+
     [Fact]
     public void A_test_file_selects_only_its_class() => Assert.Equal(
         ["Quorate.Engine.Tests FullyQualifiedName~.QuorumTests", "Quorate.House.Tests" + Quick],

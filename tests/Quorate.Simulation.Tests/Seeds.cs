@@ -20,7 +20,9 @@ namespace Quorate.Simulation.Tests;
 /// </remarks>
 internal static class Seeds
 {
-    private static readonly ulong[] Regression = [877, 1492, 1524, 4018, 6924, 8309, 11236, 21, 72, 192, 5000043, 5000220];
+    /// <summary>Seeds of the scenario swarm that failed.</summary>
+    public static readonly ulong[] Regression =
+        [877, 1492, 1524, 4018, 6924, 8309, 11236, 21, 72, 192, 5000043, 5000220];
 
     /// <summary>Seeds of the scenario of keyspaces that failed.</summary>
     public static readonly ulong[] Keyspaces = [1332, 1350];

@@ -9,7 +9,7 @@ if [ "$(cat "$home/python/installed" 2>/dev/null)" != "$packages" ]; then
   command -v micromamba >/dev/null || { echo "not installed: ruff, mypy; install micromamba"; exit 1; }
   rm -rf "$home/python"
   mkdir -p "$home"
-  micromamba create -q -y -p "$home/python" -c conda-forge $packages >&2
+  micromamba create -q -y --no-pyc -p "$home/python" -c conda-forge $packages >&2
   echo "$packages" >"$home/python/installed"
 fi
 if ! command -v npm >/dev/null; then

@@ -13,7 +13,7 @@ has_newer_kafka_python() { [ "$(cat "$home/python/installed" 2>/dev/null)" = "$n
 
 install_newer_kafka_python() {
   rm -rf "$home/python"
-  micromamba create -q -y -p "$home/python" -c conda-forge $newer && echo "$newer" >"$home/python/installed"
+  micromamba create -q -y --no-pyc -p "$home/python" -c conda-forge $newer && echo "$newer" >"$home/python/installed"
 }
 
 # Debian's Node.js is too old for @platformatic/kafka.
@@ -22,7 +22,7 @@ has_newer_node() { [ "$(cat "$home/node/installed" 2>/dev/null)" = "$newer_node"
 
 install_newer_node() {
   rm -rf "$home/node"
-  micromamba create -q -y -p "$home/node" -c conda-forge "$newer_node" && echo "$newer_node" >"$home/node/installed"
+  micromamba create -q -y --no-pyc -p "$home/node" -c conda-forge "$newer_node" && echo "$newer_node" >"$home/node/installed"
 }
 
 has_npm_packages() { cmp -s package-lock.json "$home/node_modules/installed-lock.json"; }

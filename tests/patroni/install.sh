@@ -55,7 +55,7 @@ install_packages() {
   done
 }
 
-# Sourced by run.sh for the functions; run by .ci/run.
+# Sourced by run.sh for the functions; run by .ci/soak.
 [ "${BASH_SOURCE[0]}" = "$0" ] || return 0
 if [ "${1:-}" != --check ] && [ -n "$(missing)" ] && [ "$(id -u)" -eq 0 ]; then install_packages >&2; fi
 wanted="$(missing | tr '\n' ' ')"

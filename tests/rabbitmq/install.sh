@@ -7,4 +7,4 @@ prefix=/usr/local/lib/rabbitmq4
 ls "$prefix/conda-meta/rabbitmq-server-$version-"* >/dev/null 2>&1 && exit 0
 command -v micromamba >/dev/null || { echo "not installed: RabbitMQ $version; install micromamba"; exit 1; }
 rm -rf "$prefix"
-micromamba create -q -y -p "$prefix" -c conda-forge "rabbitmq-server=$version" >&2
+micromamba create -q -y --no-pyc -p "$prefix" -c conda-forge "rabbitmq-server=$version" >&2

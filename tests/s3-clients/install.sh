@@ -7,4 +7,4 @@ packages="python=3.12 awscli=2.34 boto3=1.43 pyarrow=24 rclone=1.73 restic=0.18 
 [ "$(cat "$prefix/installed" 2>/dev/null)" = "$packages" ] && exit 0
 command -v micromamba >/dev/null || { echo "not installed: the S3 clients; install micromamba"; exit 1; }
 rm -rf "$prefix"
-micromamba create -q -y -p "$prefix" -c conda-forge $packages >&2 && echo "$packages" >"$prefix/installed"
+micromamba create -q -y --no-pyc -p "$prefix" -c conda-forge $packages >&2 && echo "$packages" >"$prefix/installed"

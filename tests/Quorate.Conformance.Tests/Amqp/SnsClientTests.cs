@@ -16,7 +16,7 @@ public sealed class SnsClientTests
     [Fact]
     public async Task Each_difference_from_moto_has_a_reason()
     {
-        Assert.SkipUnless(File.Exists(Python), "moto is not installed; .ci/run installs it");
+        Assert.SkipUnless(File.Exists(Python), "moto is not installed; .ci/soak installs it");
         int port = ServerProcess.FreePorts(1)[0];
         using ClusterProcesses cluster = TransactionHttp.Start(1, "--amqp-listen", $"127.0.0.1:{port}");
         await cluster.LeaderOfAsync("amqp");

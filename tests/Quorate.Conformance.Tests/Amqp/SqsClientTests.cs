@@ -27,7 +27,7 @@ public sealed class SqsClientTests(SqsCluster queues) : IClassFixture<SqsCluster
     public Task A_client_loses_no_message_while_its_member_is_killed(string name, string program, string script)
     {
         S3ClientTests.RequireClients();
-        Assert.SkipUnless(Directory.Exists(NodeModules), "the SQS clients are not installed; .ci/run installs them");
+        Assert.SkipUnless(Directory.Exists(NodeModules), "the SQS clients are not installed; .ci/soak installs them");
         return WithKillAsync(name, port => Task.Run(() => Tool.Run(
             Tool.Find("env"),
             [

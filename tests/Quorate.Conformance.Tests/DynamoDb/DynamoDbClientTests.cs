@@ -31,7 +31,7 @@ public sealed class DynamoDbClientTests(DynamoDbCluster tables) : IClassFixture<
     public Task A_client_counts_each_call_once_while_its_member_is_killed(string name, string program, string script)
     {
         S3ClientTests.RequireClients();
-        Assert.SkipUnless(Directory.Exists(NodeModules), "the JavaScript SDK is not installed; .ci/run installs it");
+        Assert.SkipUnless(Directory.Exists(NodeModules), "the JavaScript SDK is not installed; .ci/soak installs it");
         return WithKillAsync(name, port => Task.Run(() => Tool.Run(
             Tool.Find("env"),
             [

@@ -18,7 +18,7 @@ public sealed class RegistryClientTests
     [InlineData("js", 1)]
     public async Task Serializers_work_with_their_defaults_while_the_leader_is_killed(string client, int shards)
     {
-        Assert.SkipUnless(Directory.Exists(Home), "the registry's clients are not installed; .ci/run installs them");
+        Assert.SkipUnless(Directory.Exists(Home), "the registry's clients are not installed; .ci/soak installs them");
         string[] command = client switch
         {
             "net" => ["dotnet", Build()],

@@ -79,7 +79,7 @@ public class KilledRedis : IAsyncLifetime
     internal void Check(string name)
     {
         RedisProgram program = _programs.Single(program => program.GetType().Name == name);
-        if (!IsInstalled(program)) { Assert.Skip($"there is no {program.Installed}; .ci/run installs it"); }
+        if (!IsInstalled(program)) { Assert.Skip($"there is no {program.Installed}; .ci/soak installs it"); }
         Assert.False(_stuck.TryGetValue(program, out string? when), $"{name} got nothing done {when}:\n{program.Log}");
         program.Check(this);
     }

@@ -20,7 +20,7 @@ public sealed class SentinelClientTests
     {
         Assert.SkipUnless(
             Path.Exists(ForeignProgram.NodeModules) && Path.Exists(new Celery().Installed),
-            "the Redis clients are missing; .ci/run installs them");
+            "the Redis clients are missing; .ci/soak installs them");
         using var redis = new RedisCluster(Members);
         string ports = string.Join(',', Enumerable.Range(0, Members).Select(redis.SentinelPortOf));
         using RunningTool ioredis = Run(ports, "node", "sentinel_writes.cjs", "ioredis");
