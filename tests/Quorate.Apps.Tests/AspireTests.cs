@@ -21,9 +21,6 @@ public sealed class AspireTests : IDisposable
     private readonly CancellationTokenSource _deadline = new(2 * Eventually.Deadline);
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("quorate-app- with spaces é ");
 
-    // Members inherit this process's environment, and refuse a variable with their prefix that they do not know.
-    static AspireTests() => Environment.SetEnvironmentVariable("QUORATE_FAULT_MINUTES", null);
-
     private CancellationToken Stop => _deadline.Token;
 
     public void Dispose()
