@@ -9,6 +9,10 @@ namespace Quorate.Cli;
 /// <param name="User">Who asks; null: nobody, or who the certificate says.</param>
 internal sealed record EndpointAccess(SslClientAuthenticationOptions? Tls, string? Keyspace, UserLogin? User)
 {
+    /// <summary>The time for one connection attempt; null for the client's default.</summary>
+    public TimeSpan? ConnectTimeout { get; init; }
+
     /// <summary>Creates a client. Connects, and logs in, at the first call.</summary>
-    public RpcClient Connect(params IEnumerable<Uri> endpoints) => new(endpoints, tls: Tls, keyspace: Keyspace, user: User);
+    public RpcClient Connect(params IEnumerable<Uri> endpoints) =>
+        new(endpoints, ConnectTimeout, tls: Tls, keyspace: Keyspace, user: User);
 }

@@ -68,7 +68,8 @@ internal sealed class EndpointsOption : Option<string>
     /// <param name="parsed">The command line.</param>
     /// <param name="keyspace">The keyspace to ask in place of the one that the command line names.</param>
     /// <exception cref="CliException">Something of it cannot be used.</exception>
-    public EndpointAccess Access(ParseResult parsed, string? keyspace = null) => new(Tls(parsed), keyspace ?? Keyspace(parsed), User(parsed));
+    public EndpointAccess Access(ParseResult parsed, string? keyspace = null) =>
+        new(Tls(parsed), keyspace ?? Keyspace(parsed), User(parsed)) { ConnectTimeout = ConnectTimeout(parsed) };
 
     /// <summary>The keyspace that was asked for; null if none was.</summary>
     /// <exception cref="CliException">It is no keyspace's name.</exception>
@@ -111,6 +112,15 @@ internal sealed class EndpointsOption : Option<string>
             throw new CliException(ExitCode.Usage, e.Message, e);
         }
     }
+
+    // A connection may take most of a --timeout that the user has typed. It ends first, so that the error can say that
+    // nothing was sent. A client with several endpoints tries the next one meanwhile.
+    private static TimeSpan? ConnectTimeout(ParseResult parsed) =>
+        parsed.CommandResult.Command.Options.OfType<Option<double>>().FirstOrDefault(
+            static one => one.Name == "--timeout") is { } timeout
+        && parsed.GetResult(timeout) is { Implicit: false } && parsed.GetValue(timeout) is > 3 and <= 86_400 and var time
+            ? TimeSpan.FromSeconds(time - 1)
+            : null;
 
     private static Option<string?> File(string name, string description) => new(name)
     {
