@@ -7,7 +7,7 @@ namespace Quorate.Node.Peers;
 // Connections for calls: on the same port and with the same certificates as links, but called by whoever asks.
 internal sealed partial class PeerNetwork : ICallConnections
 {
-    private readonly List<CallConnection> _taken = []; // Under the gate: on which others ask.
+    private readonly List<OpenCall> _open = []; // Under the gate.
     private volatile Action<CallConnection>? _taker;
     private volatile Action<CallConnection>? _bulkTaker;
 
@@ -41,26 +41,30 @@ internal sealed partial class PeerNetwork : ICallConnections
         return null;
     }
 
-    private void GiveAway(CallConnection connection, Action<CallConnection> taker)
+    private void Track(OpenCall call)
     {
         lock (_gate)
         {
-            _taken.RemoveAll(static one => one.Socket.SafeHandle.IsClosed);
-            if (_links.ContainsKey(connection.Peer)) { _taken.Add(connection); }
-            else { connection.Socket.Dispose(); } // Removed a moment ago.
+            _open.RemoveAll(static one => one.Connection.Socket.SafeHandle.IsClosed);
+            if (call.IsDialed || _links.ContainsKey(call.Connection.Peer)) { _open.Add(call); }
+            else { call.Connection.Socket.Dispose(); } // The peer was removed a moment ago.
         }
-
-        taker(connection);
     }
 
     // Ends the connections on which a peer asks this node. Their readers on both sides find the end.
-    private void EndCallsOf(NodeId peer)
+    private void EndCallsOf(NodeId peer) => EndCalls(one => one.Connection.Peer == peer && !one.IsDialed);
+
+    // A machine that vanishes closes no connection. Its successor's link proves that they are dead.
+    private void EndCallsOfEarlierRuns(NodeId peer, ulong incarnation) =>
+        EndCalls(one => one.Connection.Peer == peer && one.Incarnation != incarnation);
+
+    private void EndCalls(Predicate<OpenCall> which)
     {
         CallConnection[] connections;
         lock (_gate)
         {
-            connections = [.. _taken.Where(one => one.Peer == peer)];
-            _taken.RemoveAll(one => one.Peer == peer);
+            connections = [.. _open.FindAll(which).Select(static one => one.Connection)];
+            _open.RemoveAll(which);
         }
 
         foreach (CallConnection connection in connections)
@@ -83,8 +87,11 @@ internal sealed partial class PeerNetwork : ICallConnections
             Platform.FailFast(connection.Socket, address.Host);
             connection.Socket.Connect(address.Host, address.Port);
             connection.Open(_options.Streams(connection.Socket, address));
-            bool isServed = PeerHandshake.Dial(connection.Stream, connection.Reader, _self, address.Node, purpose) != 0;
-            return isServed && connection.TryGiveAway() ? new(address.Node, connection.Socket, connection.Stream) : null;
+            ulong incarnation = PeerHandshake.Dial(connection.Stream, connection.Reader, _self, address.Node, purpose);
+            if (incarnation == 0 || !connection.TryGiveAway()) { return null; }
+            var call = new CallConnection(address.Node, connection.Socket, connection.Stream);
+            Track(new(call, incarnation, IsDialed: true));
+            return call;
         }
         catch (Exception e) when (PeerErrors.IsConnectionError(e))
         {
@@ -95,6 +102,8 @@ internal sealed partial class PeerNetwork : ICallConnections
             _dialing.TryRemove(connection, out _);
         }
     }
+
+    private readonly record struct OpenCall(CallConnection Connection, ulong Incarnation, bool IsDialed);
 
     private sealed class BulkConnections(PeerNetwork network) : ICallConnections
     {

@@ -67,7 +67,7 @@ internal sealed partial class PeerNetwork : IDisposable
                 return;
             }
 
-            link = new PeerLink(address, _options, _receiver, LogChange, EndCallsOf);
+            link = new PeerLink(address, _options, _receiver, LinkChanged, EndCallsOf);
             _links = _links.Add(address.Node, link);
         }
 
@@ -250,7 +250,10 @@ internal sealed partial class PeerNetwork : IDisposable
             if (purpose != PeerPurpose.Link)
             {
                 link = null;
-                if (connection.TryGiveAway()) { GiveAway(new(peer.Node, socket, connection.Stream), taker!); }
+                if (!connection.TryGiveAway()) { return; }
+                var call = new CallConnection(peer.Node, socket, connection.Stream);
+                Track(new(call, peer.Incarnation, IsDialed: false));
+                taker!(call);
                 return;
             }
 
@@ -354,8 +357,9 @@ internal sealed partial class PeerNetwork : IDisposable
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
     }
 
-    private void LogChange(PeerLink link, PeerConnection connection, string? reason)
+    private void LinkChanged(PeerLink link, PeerConnection connection, string? reason)
     {
+        if (reason is null) { EndCallsOfEarlierRuns(link.Peer, connection.Incarnation); }
         string name = reason is null ? "peer-connected" : "peer-disconnected";
         LogLimited(
             name, Name(link.Peer), new("peer", Name(link.Peer)), new("remote", connection.Remote), new("reason", reason ?? "-"));

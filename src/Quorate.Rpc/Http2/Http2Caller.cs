@@ -47,6 +47,7 @@ internal sealed class Http2Caller : IAsyncDisposable
     private long _turn; // Counts what was received together.
     private int _lastId = -1;
     private bool _isFlushing;
+    private bool _awaitsSign; // Nothing has arrived since the last call began, even if its caller has given up.
     private volatile bool _isClosing; // Takes no more calls.
     private volatile bool _isDead;
 
@@ -65,6 +66,8 @@ internal sealed class Http2Caller : IAsyncDisposable
     public bool IsOpen => !_isClosing && !_isDead;
 
     internal Lock Gate { get; } = new();
+
+    private bool IsIdle => _calls.Count == 0 && !_awaitsSign;
 
     // In milliseconds.
     private long Now => (long)_clock.GetElapsedTime(0).TotalMilliseconds;
@@ -121,7 +124,8 @@ internal sealed class Http2Caller : IAsyncDisposable
         lock (Gate)
         {
             if (_isClosing || _isDead) { return null; }
-            if (_calls.Count == 0) { Volatile.Write(ref _lastHeard, Now); } // Until now nothing was asked, and silence said nothing.
+            if (IsIdle) { Volatile.Write(ref _lastHeard, Now); } // The member had no reason to send anything.
+            _awaitsSign = true;
             _lastId += 2;
             _isClosing = _lastId >= LastId;
             var call = new SentCall(this, _lastId, _initialSendWindow)
@@ -206,6 +210,7 @@ internal sealed class Http2Caller : IAsyncDisposable
                 lock (Gate)
                 {
                     _turn++;
+                    _awaitsSign = false;
                     ReadFrames(ref buffer);
                     Flush();
                 }
@@ -534,7 +539,7 @@ internal sealed class Http2Caller : IAsyncDisposable
         {
             long now = Now;
             long silent = now - Volatile.Read(ref _lastHeard);
-            bool isIdle = _calls.Count == 0;
+            bool isIdle = IsIdle;
             isOver = isIdle ? _isClosing || now - _lastUsed > MostIdle.TotalMilliseconds : silent > MostSilence.TotalMilliseconds;
             _isClosing |= isOver;
             if (_streamWindow < StreamWindow)

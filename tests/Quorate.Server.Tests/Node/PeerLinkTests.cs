@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -111,6 +112,30 @@ public sealed class PeerLinkTests
         Assert.Equal(0, made.Stream.Read(new byte[1]));
         made.Stream.Dispose();
         taken.Stream.Dispose();
+    }
+
+    // The first run's ends of the connections stay open, as if its machine had vanished.
+    [Fact]
+    public void A_link_to_a_new_run_of_a_member_ends_the_connections_to_the_earlier_one()
+    {
+        using var one = new PeerEnd(1);
+        var taken = new ConcurrentBag<CallConnection>();
+        CallConnection[] made;
+        using (var earlier = new PeerEnd(2))
+        {
+            Connect(one, earlier);
+            earlier.Network.Taker = taken.Add;
+            earlier.Network.Bulk.Taker = taken.Add;
+            made = [one.Network.Connect(earlier.Node)!, one.Network.Bulk.Connect(earlier.Node)!];
+            Eventually.True(() => taken.Count == 2, "the connections at the other end");
+        }
+
+        Assert.All(made, static connection => Assert.False(connection.Socket.Poll(0, SelectMode.SelectRead)));
+        using var later = new PeerEnd(2);
+        Connect(one, later);
+        Eventually.True(
+            () => made.All(static connection => connection.Socket.Poll(0, SelectMode.SelectRead)), "their end");
+        foreach (CallConnection connection in made.Concat(taken)) { connection.Stream.Dispose(); }
     }
 
     [Fact]

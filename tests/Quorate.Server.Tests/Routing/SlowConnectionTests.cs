@@ -45,6 +45,34 @@ public sealed class SlowConnectionTests
         }
     }
 
+    // No single call waits for the five seconds after which a silent member is given up.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_member_that_answers_neither_short_calls_nor_pings_loses_its_connection(bool answersPings)
+    {
+        var time = new FakeTime();
+        await using var context = new Link();
+        context.Transport = new Ends(_answers.Reader, _requests.Writer);
+        await SendAsync(FrameKind.Settings, 0, 0);
+        await using Http2Caller caller = await Http2Caller.OpenAsync(context, new(Piece), Eventually.Deadline, time);
+        try
+        {
+            for (int i = 0; i < 4; i++)
+            {
+                caller.Begin("a", [], default, true)?.Dispose();
+                time.Advance(TimeSpan.FromSeconds(2));
+                if (answersPings) { await SendAsync(FrameKind.Ping, 0, 8); }
+            }
+
+            Assert.Equal(answersPings, caller.IsOpen);
+        }
+        finally
+        {
+            await _answers.Writer.CompleteAsync();
+        }
+    }
+
     private async Task SendAsync(FrameKind kind, int id, int length)
     {
         byte[] frame = new byte[Frames.HeaderBytes + length];
