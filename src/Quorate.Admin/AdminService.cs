@@ -24,7 +24,7 @@ internal sealed class AdminService : IAdminService
 
     private AdminService(
         ServedKeyspace served, ExposureSurvey? survey, Func<S3Folder, CancellationToken, Task<string?>> checkLocation,
-        bool hasBackupKey, DoorHost? host)
+        bool hasBackupKey, DoorHost? host, IPeerDirectory? peers)
     {
         _served = served;
         var records = new ClusterRecords(served);
@@ -49,7 +49,7 @@ internal sealed class AdminService : IAdminService
         Seeds = new SeedAdmin(served, host);
         Exposure = new ExposureAdmin(served, survey);
         Shards = new ShardAdmin(served, records);
-        Recovery = new RecoveryAdmin(served);
+        Recovery = new RecoveryAdmin(served, peers);
         Schedule = new ScheduleAdmin(served, checkLocation, hasBackupKey);
         Users = new UserAdmin(served, Passwords, spreader);
         Logins = new Logins(served, Passwords, Users, spreader);
@@ -138,14 +138,15 @@ internal sealed class AdminService : IAdminService
     /// <param name="checkLocation">Says why backups cannot go to a location. Default: it refuses all.</param>
     /// <param name="hasBackupKey">True if this member encrypts its backups.</param>
     /// <param name="host">Has the doors that seed files use. Default: there are none.</param>
+    /// <param name="peers">Keeps the member's links. Default: an operator can introduce no members.</param>
     public static Administration Describe(
         ExposureSurvey? survey = null, Func<S3Folder, CancellationToken, Task<string?>>? checkLocation = null,
-        bool hasBackupKey = false, DoorHost? host = null)
+        bool hasBackupKey = false, DoorHost? host = null, IPeerDirectory? peers = null)
     {
         checkLocation ??= static (_, _) => Task.FromResult<string?>("this server takes no scheduled backups");
         return new(
             AdminRpcs.Calls, AdminRpcs.Streams,
-            served => new AdminService(served, survey, checkLocation, hasBackupKey, host));
+            served => new AdminService(served, survey, checkLocation, hasBackupKey, host, peers));
     }
 
     /// <summary>Returns the administration of a service's keyspace.</summary>

@@ -239,6 +239,35 @@ public sealed class RecoverTests : IAsyncDisposable
                 "kept", await RunAsync(member, $"kv get key --keyspace {keyspace}{flags}"), StringComparison.Ordinal)));
     }
 
+    [Fact]
+    public async Task A_survivor_that_was_down_while_another_joined_takes_part_in_one_plan_with_it()
+    {
+        await StartPairAsync(isStandby: true);
+        await StopAsync("b");
+        await RunAsync("a", "kv put key new");
+        HostedServer c = _running["c"] =
+            _servers.Start("c", (SettingKeys.Join, _servers.ClientUrl("a")), (SettingKeys.Standby, "true"));
+        await c.ReadyAsync();
+        await Eventually.TrueAsync(() => c.Log.Contains("consistent", StringComparison.Ordinal));
+        await StopAsync("a");
+        _running["b"] = _servers.Start("b");
+
+        // b alone knows nothing of c, except that c calls it.
+        await Eventually.HoldsAsync(async () => Assert.Contains(
+            $"add {_servers.ClientUrl("c")} to the --endpoints",
+            await RunAsync("b", "recover --dry-run", ExitCode.Precondition), StringComparison.Ordinal));
+
+        string plan = await RunAsync("b,c", "recover --dry-run");
+        Assert.StartsWith("Surviving members: b, c\n", plan, StringComparison.Ordinal);
+        foreach (string endpoints in (string[])["c,b", "c", "b", "a,b,c"])
+        {
+            Assert.Equal(plan, await RunAsync(endpoints, "recover --dry-run"));
+        }
+
+        await RunAsync("b,c", $"recover --yes {plan.TrimEnd()[^8..]}");
+        Assert.Equal("key\nnew\n", await RunAsync("b", "kv get key"));
+    }
+
     // A standby member keeps the list of founders, as one of the first region does on the way back.
     private async Task StartPairAsync(bool isStandby)
     {
@@ -267,8 +296,8 @@ public sealed class RecoverTests : IAsyncDisposable
             Header = list.Header,
             GivenUp = { new RecoveryMember { Id = b.ID, Name = b.Name, ClientUrls = { b.ClientURLs } } },
         };
-        CliException refusal = await Assert.ThrowsAsync<CliException>(
-            () => LiveMembers.RequireSilenceAsync(plan, [], new(null, null, null), default));
+        using var running = new RunningMembers([], new(null, null, null));
+        CliException refusal = await Assert.ThrowsAsync<CliException>(() => running.RequireAllInAsync(plan, default));
         Assert.StartsWith("Member b still answers", refusal.Message, StringComparison.Ordinal);
     }
 
@@ -284,14 +313,15 @@ public sealed class RecoverTests : IAsyncDisposable
     private Task StopAsync(params string[] names) => Task.WhenAll(names.Select(name => _running[name].StopAsync()));
 
     // Returns the standard output, and then the standard error.
-    private async Task<string> RunAsync(string place, string line, ExitCode expected = ExitCode.Ok)
+    private async Task<string> RunAsync(string places, string line, ExitCode expected = ExitCode.Ok)
     {
         using var output = new StringWriter { NewLine = "\n" };
         using var error = new StringWriter();
         string[] timeout = line.Contains("--timeout", StringComparison.Ordinal) ? [] : ["--timeout", "1m"];
-        string[] args = [.. line.Split(' '), "--endpoints", _servers.ClientUrl(place), .. timeout];
+        string[] names = places.Split(',');
+        string[] args = [.. line.Split(' '), "--endpoints", string.Join(',', names.Select(_servers.ClientUrl)), .. timeout];
         int code = await CommandLine.RunAsync(args, output, error);
-        Assert.True(code == (int)expected, $"'{line}' returned {code}: {output}{error}\n{_running[place].Log}");
+        Assert.True(code == (int)expected, $"'{line}' returned {code}: {output}{error}\n{_running[names[0]].Log}");
         return $"{output}{error}";
     }
 }

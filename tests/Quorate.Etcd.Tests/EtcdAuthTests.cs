@@ -89,6 +89,7 @@ public class EtcdAuthTests
         ["Placements/Move"] = "denied",
         ["Placements/Switch"] = "denied",
         ["Cluster/Reset"] = "denied",
+        ["Recovery/Introduce"] = "denied",
         ["Recovery/Plan"] = "denied",
         ["Recovery/Step"] = "denied",
         ["Maintenance/Status"] = "user",

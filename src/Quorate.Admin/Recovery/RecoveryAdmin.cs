@@ -1,8 +1,10 @@
 using Quorate.Core;
 using Quorate.Doors.Common;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.Node;
 using Quorate.Replication;
 using Quorate.Rpc;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Admin;
 
@@ -11,11 +13,14 @@ namespace Quorate.Admin;
 /// so the member that serves them has the users. That member asks all the others itself.
 /// </summary>
 /// <param name="served">The keyspace that is called.</param>
-internal sealed class RecoveryAdmin(ServedKeyspace served)
+/// <param name="peers">Keeps this member's links; null outside a server.</param>
+internal sealed class RecoveryAdmin(ServedKeyspace served, IPeerDirectory? peers)
 {
+    private const int MaxIntroduced = 1000;
+
     private static readonly RpcError NotSupported = new(GrpcStatus.Unimplemented, "this server cannot recover shards");
 
-    private readonly RecoveryDriver? _driver = RecoveryDriver.Of(served.Node);
+    private readonly RecoveryDriver? _driver = RecoveryDriver.Of(served.Node, peers);
 
     /// <summary>The volumes that keep their quorum, but fewer replicas than their erasure code needs.</summary>
     public static IEnumerable<ShardRecovery> ShortOfFragments(
@@ -33,11 +38,37 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
             SurvivingVoters = left.Length,
         };
 
+    public async ValueTask<RpcResult> Introduce(RecoveryIntroduceRequest request, RpcCall call)
+    {
+        if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
+        if (request.Members.Count > MaxIntroduced || request.Members.Any(
+            static one => one.Id == 0 || Math.Max(one.PeerUrls.Count, one.ClientUrls.Count) > MemberRecord.MaxUrls))
+        {
+            return new RpcError(
+                GrpcStatus.InvalidArgument,
+                $"name at most {MaxIntroduced} members, each with an id and at most {MemberRecord.MaxUrls} URLs");
+        }
+
+        INodeClient node = served.Node;
+        peers?.Introduce(request.Members.Select(
+            static one => new MemberRecord(one.Id, one.Name, [.. one.PeerUrls], [.. one.ClientUrls])));
+        RecoveryMembers members = await RecoveryMembers.ReadAsync(node, peers, call.Stop).ConfigureAwait(false);
+        IEnumerable<NodeId> connected = (node.Calls?.Peers ?? []).Where(node.IsConnectedTo).Prepend(node.Node);
+        return RpcResult.Of(new RecoveryIntroduceResponse
+        {
+            Header = served.ClusterHeader(),
+            Members = { members.All },
+            Connected = { connected.Select(static member => member.Value) },
+            GivenUp = { node.GivenUpMembers.Select(static member => member.Value) },
+            MapIndex = node.ClusterShard == ShardId.Cluster ? node.StatusOf(ShardId.Cluster)?.Applied.Value ?? 0 : 0,
+        });
+    }
+
     public async ValueTask<RpcResult> Plan(RecoveryPlanRequest request, RpcCall call)
     {
         if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         if (_driver is null) { return NotSupported; }
-        RecoveryMembers members = await RecoveryMembers.ReadAsync(served.Node, call.Stop).ConfigureAwait(false);
+        RecoveryMembers members = await RecoveryMembers.ReadAsync(served.Node, peers, call.Stop).ConfigureAwait(false);
         RecoveryPlan plan = await _driver.PlanAsync(call.Stop).ConfigureAwait(false);
         if (plan.Objection is { } objection) { return Refusal(members, objection); }
         ShardRecovery[] volumes = [.. ShortOfFragments(served.Node.Keyspaces, PlacesOf, plan)];
@@ -71,7 +102,7 @@ internal sealed class RecoveryAdmin(ServedKeyspace served)
     {
         if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         if (_driver is null) { return NotSupported; }
-        RecoveryMembers members = await RecoveryMembers.ReadAsync(served.Node, call.Stop).ConfigureAwait(false);
+        RecoveryMembers members = await RecoveryMembers.ReadAsync(served.Node, peers, call.Stop).ConfigureAwait(false);
         if (!request.Survivors.Contains(served.Node.Node.Value))
         {
             return Refusal(members, $"{served.Node.Node} answers, but the plan does not list it as a survivor");

@@ -4,6 +4,7 @@ using Quorate.Doors.Host;
 using Quorate.Node;
 using Quorate.Replication;
 using Quorate.Rpc;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Admin;
 
@@ -19,7 +20,8 @@ internal readonly record struct RecoveryProgress(string? Objection, string? Wait
 /// </summary>
 /// <param name="node">This member.</param>
 /// <param name="own">Its part in a recovery.</param>
-internal sealed class RecoveryDriver(INodeClient node, IRecoverableNode own)
+/// <param name="peers">Finds members that this one does not know; null if it need not plan.</param>
+internal sealed class RecoveryDriver(INodeClient node, IRecoverableNode own, IPeerDirectory? peers)
 {
     private const byte SurveyQuestion = 1;
     private const byte OrderQuestion = 2;
@@ -27,7 +29,8 @@ internal sealed class RecoveryDriver(INodeClient node, IRecoverableNode own)
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The driver of a node; null if the node cannot recover.</summary>
-    public static RecoveryDriver? Of(INodeClient node) => node is IRecoverableNode own ? new(node, own) : null;
+    public static RecoveryDriver? Of(INodeClient node, IPeerDirectory? peers = null) =>
+        node is IRecoverableNode own ? new(node, own, peers) : null;
 
     /// <summary>True if an earlier recovery has already given up all members that a plan gives up.</summary>
     public bool IsBegun(RecoveryPlan plan) => plan.GivenUp.All(own.HasGivenUp);
@@ -37,10 +40,18 @@ internal sealed class RecoveryDriver(INodeClient node, IRecoverableNode own)
     {
         RecoverySurvey[] surveys = await SurveyAllAsync(stop).ConfigureAwait(false);
         var plan = RecoveryPlan.Make(surveys);
+        if (plan is not { IsDone: false, Objection: null }) { return plan; }
 
         // Shards without a replica stay in the plan after a recovery has finished.
-        return plan is { IsDone: false, Objection: null } && IsBegun(plan)
-            ? plan with { IsDone = RecoveryPlan.Make(surveys, new(plan.GivenUp)).IsDone }
+        if (IsBegun(plan)) { return plan with { IsDone = RecoveryPlan.Make(surveys, new(plan.GivenUp)).IsDone }; }
+        MemberRecord[] unknown = peers is null ? [] : await peers.FindUnknownAsync().ConfigureAwait(false);
+        return unknown is [var first, ..]
+            ? plan with
+            {
+                Objection = $"the member {first.Name} is running and may have newer data, but it joined while "
+                    + $"{node.Node} was down; add {first.ClientUrls.FirstOrDefault("its client URL")} to the "
+                    + "--endpoints of 'quorate recover', or stop that member for good",
+            }
             : plan;
     }
 

@@ -158,6 +158,13 @@ internal static class Rpcs
             NeedsNoQuorum = true,
         };
 
+    /// <summary>Tells a member of other members, and returns those that it knows.</summary>
+    public static Rpc<RecoveryIntroduceRequest, RecoveryIntroduceResponse> RecoveryIntroduce { get; } =
+        new("recoverypb.Recovery", "Introduce", RecoveryIntroduceResponse.Parser, static _ => true)
+        {
+            NeedsNoQuorum = true,
+        };
+
     /// <summary>Plans the recovery from quorum loss.</summary>
     public static Rpc<RecoveryPlanRequest, RecoveryPlanResponse> RecoveryPlan { get; } =
         new("recoverypb.Recovery", "Plan", RecoveryPlanResponse.Parser, static _ => true) { NeedsNoQuorum = true };

@@ -101,7 +101,10 @@ internal sealed class RecoveryPlanner
 
         givenUp.UnionWith(_request?.GivenUp ?? []);
         IEnumerable<NodeId> answering = _surveys.SelectMany(static survey => survey.Hears).Concat(_survivors);
-        ImmutableArray<NodeId> alive = [.. givenUp.Intersect(answering).Except(recorded)];
+
+        // The first plan also objects to a member that only its peers know. Later, replacements may be joining.
+        IEnumerable<NodeId> leftOut = _request is null && !isInterrupted ? answering.Except(_survivors) : [];
+        ImmutableArray<NodeId> alive = [.. givenUp.Intersect(answering).Union(leftOut).Except(recorded)];
         plan = plan with { GivenUp = [.. givenUp], StillAnswering = alive };
         if (Objection(plan, broken, recorded) is { } objection) { return plan with { Objection = objection }; }
         if (_region is not null) { plan = Judge(plan, _region, recorded); }

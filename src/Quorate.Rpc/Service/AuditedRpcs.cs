@@ -45,6 +45,7 @@ internal static class AuditedRpcs
         ["/placementpb.Placements/Move"] = "shard-move",
         ["/placementpb.Placements/Switch"] = "cluster-switch",
         ["/resetpb.Cluster/Reset"] = "cluster-reset",
+        ["/recoverypb.Recovery/Introduce"] = "recover-introduce",
         ["/recoverypb.Recovery/Plan"] = "recover-plan",
         ["/recoverypb.Recovery/Step"] = "recover-step",
         ["/keyspacepb.Keyspaces/Split"] = "shard-split",

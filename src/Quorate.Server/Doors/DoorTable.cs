@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.Admin;
 using Quorate.Admin.Dashboard.Reports;
 using Quorate.Amqp.Door.Server;
 using Quorate.Backup;
@@ -42,6 +43,9 @@ internal sealed record DoorStart(
 {
     /// <summary>The certificates of both sides, as far as they use TLS.</summary>
     public ImmutableArray<CertificateReloader> Certificates { get; init; } = [];
+
+    /// <summary>Keeps the member's links.</summary>
+    public IPeerDirectory? Peers { get; init; }
 }
 
 /// <summary>The protocols that this server speaks. To add one, add its kind to <see cref="NewKinds"/>.</summary>
@@ -68,7 +72,8 @@ internal static class DoorTable
     /// <exception cref="IOException">An address cannot be listened on.</exception>
     public static Task<DoorHost> OpenAsync(
         ServerSettings settings, ClusterStart cluster, NodeRuntime node, DoorKinds kinds, NodeSource dashboard,
-        RequestTraces? traces, ServerCertificates tls, INodeLog log, BackupLocations backups, Task opened)
+        RequestTraces? traces, ServerCertificates tls, INodeLog log, BackupLocations backups, IPeerDirectory peers,
+        Task opened)
     {
         var memory = new RequestMemory(settings.RequestMemoryBytes) { Log = log, YieldCache = node.YieldCache };
         var audit = new AuditLog(AuditDestination.Open(settings.Door.AuditLog), node.Node.Value, log, node.Time)
@@ -92,6 +97,7 @@ internal static class DoorTable
             host => Doors(new DoorStart(settings, cluster, node, kinds, dashboard, memory, host, log, backups)
             {
                 Certificates = tls.All,
+                Peers = peers,
             }),
             log);
     }

@@ -18,7 +18,7 @@ internal static class EtcdSettings
 
     private static Administration Admin(DoorStart start) => AdminService.Describe(
         start.Dashboard.Survey, (location, stop) => start.Backups.CheckAsync(location, start.Node.Cluster, stop),
-        start.Backups.Encrypts, start.Host);
+        start.Backups.Encrypts, start.Host, start.Peers);
 
     private static RpcServerOptions Options(DoorStart start)
     {

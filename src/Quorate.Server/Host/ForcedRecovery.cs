@@ -15,14 +15,15 @@ namespace Quorate.Host;
 /// </summary>
 /// <param name="settings">The server's settings.</param>
 /// <param name="node">It runs, and its doors are open.</param>
+/// <param name="peers">Keeps its links.</param>
 /// <param name="log">Gets the plan and the outcome.</param>
-internal sealed class ForcedRecovery(ServerSettings settings, NodeRuntime node, INodeLog log)
+internal sealed class ForcedRecovery(ServerSettings settings, NodeRuntime node, IPeerDirectory peers, INodeLog log)
 {
     private const string FileName = "forced";
 
     private static readonly TimeSpan BetweenSteps = TimeSpan.FromMilliseconds(200);
 
-    private readonly RecoveryDriver _driver = new(node, node);
+    private readonly RecoveryDriver _driver = new(node, node, peers);
     private string _said = "";
 
     private string Flag => settings.Written(SettingKeys.ForceNewCluster);
@@ -61,7 +62,7 @@ internal sealed class ForcedRecovery(ServerSettings settings, NodeRuntime node, 
     {
         // Members that run get this long to connect.
         await Task.Delay(TimeSpan.FromMilliseconds(Math.Max(3000, 3 * settings.ElectionMilliseconds)), node.Time, stop);
-        RecoveryMembers members = await RecoveryMembers.ReadAsync(node, stop);
+        RecoveryMembers members = await RecoveryMembers.ReadAsync(node, peers, stop);
         RecoveryPlan plan = await _driver.PlanAsync(stop);
         if (plan.Objection is not null || (plan.IsDone && !IsDefaultLost(plan)))
         {

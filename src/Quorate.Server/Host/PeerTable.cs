@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using Quorate.Admin;
 using Quorate.Core;
 using Quorate.Node;
 using Quorate.Node.Logging;
@@ -14,7 +15,7 @@ namespace Quorate.Host;
 /// Keeps the node's links as the members of the cluster are: reads them from what the node has applied, and, while it hears no
 /// leader, asks its peers: it may have been removed while it was down, or they may have moved, or it has: then they hear where it is.
 /// </summary>
-internal sealed class PeerTable : IAsyncDisposable
+internal sealed class PeerTable : IPeerDirectory, IAsyncDisposable
 {
     private static readonly TimeSpan LeastPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan AskEvery = TimeSpan.FromSeconds(2);
@@ -33,6 +34,8 @@ internal sealed class PeerTable : IAsyncDisposable
     private readonly Dictionary<NodeId, PeerAddress> _addresses = [];
     private readonly Dictionary<NodeId, long> _leaving = [];
     private readonly ConcurrentDictionary<NodeId, MemberRecord> _introduced = []; // Members that have said themselves where they are.
+    private readonly ConcurrentDictionary<NodeId, MemberRecord> _namedByOperator = [];
+    private readonly UnknownCallers _unknown;
     private volatile NodeRuntime? _node;
     private ImmutableArray<MemberRecord> _told = [];
     private IDisposable? _subscription;
@@ -49,11 +52,25 @@ internal sealed class PeerTable : IAsyncDisposable
         _ownUrls = SelfDescription.Of(settings).PeerUrls;
         _streams = streams;
         _log = log;
+        _unknown = new(streams);
         foreach (PeerAddress peer in peers) { _addresses[peer.Node] = peer; }
     }
 
     /// <summary>Completes if this member has been removed from the cluster.</summary>
     public Task Removed => _removed.Task;
+
+    /// <inheritdoc/>
+    public ImmutableArray<MemberRecord> Named => [.. _told, .. _namedByOperator.Values];
+
+    /// <inheritdoc/>
+    public void Introduce(IEnumerable<MemberRecord> members)
+    {
+        foreach (MemberRecord member in members) { _namedByOperator[new(member.Id)] = member; }
+        _changed.Set();
+    }
+
+    /// <inheritdoc/>
+    public Task<MemberRecord[]> FindUnknownAsync() => _unknown.FindMembersAsync(_node!);
 
     /// <summary>Answers who asks over the peer port; before the node runs, that nothing is known.</summary>
     public byte[] Answer(ReadOnlyMemory<byte> question)
@@ -67,6 +84,10 @@ internal sealed class PeerTable : IAsyncDisposable
             {
                 _introduced[asker] = member with { PeerUrls = askerUrls };
                 _changed.Set();
+            }
+            else if (roster.Find(asker) is null && !roster.AskerWasRemoved)
+            {
+                _unknown.Add(asker, askerUrls, node.Time.Milliseconds);
             }
 
             return roster.WithUrls(node.Node, _ownUrls).Write();
@@ -133,7 +154,7 @@ internal sealed class PeerTable : IAsyncDisposable
         if (OpenView(node) is not { } view)
         {
             // One that joins has no state before a leader reaches it, and is reached only by those that it knows.
-            foreach (MemberRecord record in _told.Where(record => record.Id != node.Node.Value && !_addresses.ContainsKey(new NodeId(record.Id))))
+            foreach (MemberRecord record in Named.Where(record => record.Id != node.Node.Value && !_addresses.ContainsKey(new NodeId(record.Id))))
             {
                 if (ClusterStart.AddressOf(record) is { } address) { SetPeer(node, address); }
             }
@@ -142,7 +163,7 @@ internal sealed class PeerTable : IAsyncDisposable
         }
 
         Dictionary<NodeId, MemberRecord?> wanted;
-        using (view) { wanted = Wanted(view, _told, _introduced.Values, IsLost(node)); }
+        using (view) { wanted = Wanted(view, Named, _introduced.Values, IsLost(node)); }
         if (wanted.Count == 0) { return; }
         wanted.Remove(node.Node);
         foreach (MemberRecord record in wanted.Values.OfType<MemberRecord>())

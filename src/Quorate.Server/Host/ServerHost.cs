@@ -261,7 +261,7 @@ internal static class ServerHost
         try
         {
             doors = await DoorTable.OpenAsync(
-                settings, start, node, kinds, source, traces, tls, log, locations, gate.Opened);
+                settings, start, node, kinds, source, traces, tls, log, locations, table, gate.Opened);
             source.Report.Host = doors;
             if (surroundings.BeforeRound is { } observe)
             {
@@ -298,7 +298,7 @@ internal static class ServerHost
                 () => AnnounceReadyAsync(
                     settings, start, node, levels, gate, seed, resets, log, misplaced, Ready, ready.Token),
                 ready.Token);
-            var recovery = new ForcedRecovery(settings, node, log);
+            var recovery = new ForcedRecovery(settings, node, table, log);
             Task recovering = node.Supervisor.RunAsync(
                 "force-new-cluster", () => recovery.RunAsync(isForced, ready.Token), ready.Token);
             TransactionDoor transactions = doors.Doors.OfType<TransactionDoor>().Single();

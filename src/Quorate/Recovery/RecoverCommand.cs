@@ -50,7 +50,8 @@ internal sealed class RecoverCommand
             "recover",
             "Recover shards that have lost their quorum for good. The command gives up the members that do not answer, "
             + "and continues each shard from its best surviving replica. It first prints a plan with what may be lost, "
-            + "and acts only when you confirm it. Any surviving member can be the endpoint. If the command is "
+            + "and acts only when you confirm it. Give the endpoints of all members that you know; the command "
+            + "also looks for those that they know, and leaves out none that answers. If it is "
             + "interrupted, run it again. Exit code 3 if it refuses or is not confirmed, 10 if a shard stays "
             + "unavailable, or if objects are lost or could not be checked.",
             "quorate recover", "quorate recover --user root --dry-run", "quorate recover --yes 5c1e07aa")
@@ -195,7 +196,9 @@ internal sealed class RecoverCommand
         bool isJson = Common.IsJson(parsed, _format);
         TextWriter text = isJson ? error : output;
         TimeSpan timeout = Common.TimeoutOf(parsed, _timeout);
-        using RpcClient client = Common.Client(parsed, _endpoints);
+        EndpointAccess access = _endpoints.Access(parsed);
+        using var running = new RunningMembers(Common.EndpointUris(parsed, _endpoints), access);
+        using RpcClient client = access.Connect(await running.FindAsync(stop));
         var plan = new PrintedPlan(await PlanAsync(client, stop), parsed.GetValue(_startEmpty));
         if (!plan.HasWork && plan.Lost.Length == 0)
         {
@@ -215,7 +218,7 @@ internal sealed class RecoverCommand
             return !isDryRun && safety.Findings is [{ Level: "critical" }, ..] ? ExitCode.Unhealthy : ExitCode.Ok;
         }
 
-        await RequireSilenceAsync();
+        await running.RequireAllInAsync(plan.Plan, stop);
         plan.Write(text);
         string gap = TerminalText.Clean(plan.Plan.Gap);
         if (gap.Length > 0 && !parsed.GetValue(_allowPartial))
@@ -248,7 +251,7 @@ internal sealed class RecoverCommand
                     "The plan has changed meanwhile. Nothing was changed. Run the command again.");
             }
 
-            await RequireSilenceAsync();
+            await running.RequireAllInAsync(plan.Plan, stop);
         }
 
         await CarryOutAsync(client, plan, parsed.GetValue(_allowPartial), timeout, error, stop);
@@ -258,10 +261,5 @@ internal sealed class RecoverCommand
         bool isWhole = plan.WriteResult(text, after);
         if (isJson) { output.WriteLine(plan.ToJson("recovered").ToJsonString()); }
         return isWhole ? ExitCode.Ok : ExitCode.Unhealthy;
-
-        Task RequireSilenceAsync() => plan.Plan.IsBegun
-            ? Task.CompletedTask
-            : LiveMembers.RequireSilenceAsync(
-                plan.Plan, Common.EndpointUris(parsed, _endpoints), _endpoints.Access(parsed), stop);
     }
 }

@@ -123,6 +123,7 @@ internal static class DataRoutes
         ["Placements/Move"] = (Need.ClusterRoot, "{}"),
         ["Cluster/Reset"] = (Need.ClusterRoot, "{}"),
         ["Placements/Switch"] = (Need.ClusterRoot, "{}"),
+        ["Recovery/Introduce"] = (Need.ClusterRoot, "{}"),
         ["Recovery/Plan"] = (Need.ClusterRoot, "{}"),
         ["Recovery/Step"] = (Need.ClusterRoot, "{}"),
         ["Health/Check"] = (Need.Nothing, "{}"),
