@@ -454,6 +454,9 @@ public sealed record ShardStatus(
     /// <summary>Tables that were read in the background and not found good since the node started.</summary>
     public long ScrubDamage { get; init; }
 
+    /// <summary>True if the files in use are known to be corrupt.</summary>
+    public bool IsDamaged { get; init; }
+
     /// <summary>What its machine has done since the node started.</summary>
     public OperationCounts Operations { get; init; }
 

@@ -55,6 +55,15 @@ internal static class SafetyQuestion
         StandbyLag = answer.HasStandbyLag ? Seconds(answer.StandbyLag) : double.PositiveInfinity,
         Disconnected = [.. answer.Disconnected.Select(static id => new NodeId(id))],
         DiskProblem = answer.DiskProblem,
+        Damaged = [.. answer.Damaged.Select(static shard => new ShardId(shard))],
+        Risks =
+        [
+            .. answer.Risks.Select(static one => new MemberRisk((SafetyLevel)Math.Clamp(one.Level, 1, 3), one.Text)
+            {
+                IsOfKeyspace = one.IsOfKeyspace,
+                PreventsLinks = one.PreventsLinks,
+            }),
+        ],
     };
 
     private static double Seconds(long lag) => lag < 0 ? double.PositiveInfinity : lag / 1000.0;
@@ -93,6 +102,21 @@ internal static class SafetyQuestion
             Disconnected = { (node.Calls?.Peers ?? []).Where(id => !node.IsConnectedTo(id)).Select(id => id.Value) },
             DiskProblem = node.Problems.FirstOrDefault(
                 static one => one.Check is HealthProblem.DiskSpace or HealthProblem.DiskSync)?.Reason ?? "",
+            Damaged =
+            {
+                node.Keyspaces.Shards.Concat([ShardId.First, ShardId.Cluster])
+                    .Where(shard => node.StatusOf(shard) is { IsDamaged: true }).Select(static shard => shard.Value),
+            },
+            Risks =
+            {
+                MemberRisks.Of(self).Select(static one => new MemberRiskReport
+                {
+                    Level = (int)one.Level,
+                    Text = one.Text,
+                    IsOfKeyspace = one.IsOfKeyspace,
+                    PreventsLinks = one.PreventsLinks,
+                }),
+            },
         };
         ILookup<ShardId, double> lags = self.Doors.OfType<ISafetySource>().SelectMany(static door => door.Lags())
             .ToLookup(static one => one.Shard, static one => one.Seconds);

@@ -35,6 +35,9 @@ internal static class ChunkSafety
                 chunks.IsVerifying ? 0 : chunks.CountOn(facts.IsReachable) - chunks.Needed,
                 chunks.IsVerifying ? group.Voters : chunks.Holders.Select(static one => one.Member)
                     .Where(member => facts.IsReachable(member) && DependOn(facts, chunks, member)));
+            draft.LimitByLinks(
+                chunks.CountOn(facts.IsReachable) - chunks.Needed,
+                [.. chunks.Holders.Select(static one => one.Member).Distinct()]);
         }
     }
 

@@ -8,13 +8,14 @@ internal static class ReplicaSafety
 {
     /// <summary>True if a member is known to run and to accept writes.</summary>
     public static bool Works(SafetyFacts facts, NodeId member) => facts.IsReachable(member)
-        && (facts.Reports is null || facts.Reports.GetValueOrDefault(member) is { DiskProblem: "" });
+        && (facts.Reports is null || (facts.Reports.GetValueOrDefault(member) is { DiskProblem: "" } report
+            && !report.Risks.Any(static risk => risk.PreventsLinks)));
 
     /// <summary>The voters that work, and whose replicas have the shard's data.</summary>
     public static NodeId[] CurrentVoters(SafetyFacts facts, PlacedGroup group)
     {
         ShardId shard = group.Shard.Shard;
-        IEnumerable<NodeId> working = group.Voters.Where(voter => Works(facts, voter));
+        IEnumerable<NodeId> working = group.Voters.Where(voter => Works(facts, voter) && !facts.IsDamaged(voter, shard));
         if (facts.Reports is null || IsUnborn(facts, shard)) { return [.. working]; }
 
         // The reports are of different moments, so only an entry that most of them call committed counts.
@@ -32,7 +33,9 @@ internal static class ReplicaSafety
         bool hasQuorum = group.HasMajority && !IsStuckInChange(facts, group);
         if (!role.IsRedundant)
         {
-            draft.Limit(hasQuorum ? FaultTolerance.OfQuorum(group.Voters.Length, current.Length) : 0, current);
+            int tolerance = hasQuorum ? FaultTolerance.OfQuorum(group.Voters.Length, current.Length) : 0;
+            draft.Limit(tolerance, current);
+            draft.LimitByLinks(tolerance, current);
             if (!hasQuorum) { Add(SafetyLevel.Critical, "there is no quorum for #", isHealing: false, []); }
         }
 
@@ -51,7 +54,11 @@ internal static class ReplicaSafety
         }
 
         if (facts.Reports is null || IsUnborn(facts, shard)) { return; }
-        NodeId[] behind = [.. group.Voters.Where(voter => Works(facts, voter)).Except(current).Except(group.Going)];
+        NodeId[] behind =
+        [
+            .. group.Voters.Where(voter => Works(facts, voter) && !facts.IsDamaged(voter, shard)).Except(current)
+                .Except(group.Going),
+        ];
         if (behind.Length > 0)
         {
             Add(SafetyLevel.Degraded, "replicas are catching up in #", isHealing: true, behind);
@@ -64,6 +71,29 @@ internal static class ReplicaSafety
         void Add(SafetyLevel level, string text, bool isHealing, NodeId[] receivers) => draft.Add(
             shard, 1, "shard",
             new(SafetyCheck.Replicas, level, text) { IsHealing = isHealing, Receivers = [.. receivers] });
+    }
+
+    /// <summary>Judges the replicas whose members have found them corrupt.</summary>
+    public static void JudgeDamage(SafetyFacts facts, PlacedGroup[] groups, VerdictDraft draft)
+    {
+        IEnumerable<ShardId> damaged = (facts.Reports?.Values ?? []).SelectMany(static report => report.Damaged);
+        foreach (ShardId shard in damaged.Distinct().Order())
+        {
+            IEnumerable<NodeId> voters = shard == ShardId.Cluster
+                ? facts.Placement.Voters
+                : groups.FirstOrDefault(group => group.Shard.Shard == shard)?.Voters ?? [];
+            NodeId[] intact = [.. voters.Where(voter => !facts.IsDamaged(voter, shard))];
+            bool isLost = voters.Any() && intact.Length == 0 && !facts.Placement.Keyspaces.RoleOf(shard).IsRedundant;
+            SafetyFinding finding = isLost
+                ? new(
+                    SafetyCheck.Replicas, SafetyLevel.Critical,
+                    "data is corrupt in #, and no replica is intact; keep your backups, and see the member's log")
+                : new(SafetyCheck.Replicas, SafetyLevel.Degraded, "replicas are corrupt in #; check the disks")
+                {
+                    IsHealing = intact.Length > 0 && voters.All(facts.IsReachable),
+                };
+            draft.Add(shard, 1, "shard", finding);
+        }
     }
 
     /// <summary>True while the shard's data is still in a backup, or in the shard that is being split.</summary>

@@ -35,6 +35,18 @@ internal readonly record struct ReplicaFacts(ulong LastIndex, ulong Commit, bool
     public bool RefusesSplit { get; init; }
 }
 
+/// <summary>Something on a member that has stopped requests, or will.</summary>
+/// <param name="Level">How serious it is.</param>
+/// <param name="Text">What is wrong, and what to do.</param>
+internal sealed record MemberRisk(SafetyLevel Level, string Text)
+{
+    /// <summary>True if every replica reports the same text, which names the keyspace.</summary>
+    public bool IsOfKeyspace { get; init; }
+
+    /// <summary>True if the member cannot connect to its peers again, so that it gives no redundancy.</summary>
+    public bool PreventsLinks { get; init; }
+}
+
 /// <summary>What a member reports about itself. Lags are in seconds, and infinite if they are unknown.</summary>
 /// <param name="Replicas">Its replicas that have data.</param>
 internal sealed record MemberReport(IReadOnlyDictionary<ShardId, ReplicaFacts> Replicas)
@@ -47,6 +59,12 @@ internal sealed record MemberReport(IReadOnlyDictionary<ShardId, ReplicaFacts> R
 
     /// <summary>Why its disk accepts no writes; empty if it does.</summary>
     public string DiskProblem { get; init; } = "";
+
+    /// <summary>The shards whose files it knows to be corrupt.</summary>
+    public ImmutableArray<ShardId> Damaged { get; init; } = [];
+
+    /// <summary>What else is wrong with it.</summary>
+    public ImmutableArray<MemberRisk> Risks { get; init; } = [];
 }
 
 /// <summary>Everything that <see cref="SafetyModel"/> judges. A missing entry means that the fact is unknown.</summary>
@@ -94,6 +112,9 @@ internal sealed record SafetyFacts(PlacementReport Placement)
 
     public bool IsReachable(NodeId id) => Placement.Nodes.Any(member => member.Node == id && member.IsHeard);
 
+    public bool IsDamaged(NodeId member, ShardId shard) =>
+        Reports?.GetValueOrDefault(member)?.Damaged.Contains(shard) == true;
+
     public ReplicaFacts? ReplicaOn(NodeId member, ShardId shard) =>
         Reports?.GetValueOrDefault(member) is { } report && report.Replicas.TryGetValue(shard, out ReplicaFacts found)
             ? found
@@ -111,5 +132,6 @@ internal sealed record SafetyFacts(PlacementReport Placement)
 
     public string KeyspaceOf(ShardId shard) => shard == ShardId.First
         ? KeyspaceRules.DefaultName
+        : shard == ShardId.Cluster ? "the cluster's metadata"
         : Placement.Keyspaces.Find(shard)?.Name ?? shard.ToString();
 }

@@ -24,9 +24,11 @@ internal static class SafetyModel
             ChunkSafety.Judge(facts, group, draft);
         }
 
+        ReplicaSafety.JudgeDamage(facts, groups, draft);
         SiteSafety.Judge(facts, groups, draft);
         StandbySafety.Judge(facts, draft);
         JudgeSpace(facts, draft);
+        JudgeHealth(facts, draft);
         JudgeBackups(facts.Backups, facts.Now, draft);
         new GrowthLimits(facts, draft).Judge();
         return draft.Finish();
@@ -35,8 +37,11 @@ internal static class SafetyModel
     private static void JudgeMembers(SafetyFacts facts, VerdictDraft draft)
     {
         PlacementReport map = facts.Placement;
-        NodeId[] working = [.. map.Voters.Where(voter => ReplicaSafety.Works(facts, voter))];
-        draft.Limit(facts.IsConfirmed ? FaultTolerance.OfQuorum(map.Voters.Length, working.Length) : 0, working);
+        NodeId[] working =
+            [.. map.Voters.Where(one => ReplicaSafety.Works(facts, one) && !facts.IsDamaged(one, ShardId.Cluster))];
+        int tolerance = facts.IsConfirmed ? FaultTolerance.OfQuorum(map.Voters.Length, working.Length) : 0;
+        draft.Limit(tolerance, working);
+        draft.LimitByLinks(tolerance, working);
         if (facts.IsHeldBack)
         {
             Add(SafetyLevel.Critical, "this member does not serve until a takeover is ruled out");
@@ -68,6 +73,14 @@ internal static class SafetyModel
             }
         }
 
+        foreach (IGrouping<NodeId, NodeId> cut in draft.Links.Pairs.GroupBy(pair => pair.One, pair => pair.Other))
+        {
+            Add(
+                SafetyLevel.Degraded,
+                $"member {facts.NameOf(cut.Key)} has no connection to {VerdictDraft.List(cut.Select(facts.NameOf))}; "
+                + "check the network between their peer ports");
+        }
+
         if (map.Nodes.Any(static member => member.Traits.Standby is StandbyRole.Promoting or StandbyRole.Demoting))
         {
             Add(SafetyLevel.Degraded, "a switch of regions is in progress", facts.StandbyMembers.All(m => m.IsHeard));
@@ -95,6 +108,15 @@ internal static class SafetyModel
                     $"the disk of member {name} is {used:0} % full; add space or delete data");
             }
         }
+    }
+
+    private static void JudgeHealth(SafetyFacts facts, VerdictDraft draft)
+    {
+        IEnumerable<(SafetyLevel Level, string Text)> all =
+            from member in facts.Placement.Nodes
+            from risk in facts.Reports?.GetValueOrDefault(member.Node)?.Risks ?? []
+            select (risk.Level, risk.IsOfKeyspace ? risk.Text : $"on member {facts.NameOf(member.Node)}, {risk.Text}");
+        foreach ((SafetyLevel level, string text) in all.Distinct()) { draft.Add(SafetyCheck.Health, level, text); }
     }
 
     private static void JudgeBackups(ScheduleState state, long now, VerdictDraft draft)

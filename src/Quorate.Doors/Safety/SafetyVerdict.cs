@@ -30,6 +30,7 @@ internal enum SafetyCheck
     Space,
     Backups,
     Growth,
+    Health,
 }
 
 /// <summary>One thing that is wrong.</summary>

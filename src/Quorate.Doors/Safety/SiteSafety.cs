@@ -59,7 +59,9 @@ internal static class SiteSafety
 
         // The sum over the sites assumes that they share no member. Otherwise only one failure is proven.
         int proven = needed.Length > 0 ? 0 : members.Distinct().Count() < members.Length ? 1 : int.MaxValue;
-        draft.Limit(Math.Min(proven, ToleranceWithout(NodeId.None)), needed);
+        int tolerance = Math.Min(proven, ToleranceWithout(NodeId.None));
+        draft.Limit(tolerance, needed);
+        draft.LimitByLinks(tolerance, [.. members.Distinct()]);
 
         int ToleranceWithout(NodeId member) => FaultTolerance.OfSites(
             sites.Select(site => FaultTolerance.OfQuorum(site.Voters, site.Current.Count(one => one != member))),

@@ -12,6 +12,8 @@ internal sealed class VerdictDraft(SafetyFacts facts)
     private readonly SortedSet<NodeId> _needed = [];
     private int? _tolerance;
 
+    public BrokenLinks Links { get; } = new(facts);
+
     /// <summary>A number with its noun.</summary>
     public static string Count(long count, string noun) => $"{count} {noun}{(count == 1 ? "" : "s")}";
 
@@ -36,6 +38,13 @@ internal sealed class VerdictDraft(SafetyFacts facts)
     {
         _tolerance = Math.Clamp(tolerance, 0, _tolerance ?? int.MaxValue);
         if (tolerance <= 0) { _needed.UnionWith(members); }
+    }
+
+    /// <summary>Notes that some data could lose any so many of these members, if they all reached each other.</summary>
+    public void LimitByLinks(int tolerance, NodeId[] members)
+    {
+        if (Links.CutOffAmong(members) is not (> 0 and var cutOff)) { return; }
+        Limit(tolerance - cutOff, members.Where(one => Links.CutOffAmong(members.Except([one])) >= tolerance));
     }
 
     public SafetyVerdict Finish()

@@ -100,6 +100,9 @@ public sealed class CertificateReloader
         }
     }
 
+    /// <summary>True if the files could not be used at the last look, so that a start would fail.</summary>
+    public bool HasUnusableFiles => Volatile.Read(ref _refused).Length > 0;
+
     /// <summary>The periods of validity of the certificates, by the files as they are now.</summary>
     public IEnumerable<CertificateValidity> Validities() => Current().Validities(_name);
 

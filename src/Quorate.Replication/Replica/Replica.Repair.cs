@@ -14,6 +14,9 @@ internal sealed partial class Replica
     /// <summary>What was found in its files; null if nothing was, or they are not in use any more.</summary>
     public CorruptFileException? Damage { get; private set; }
 
+    /// <summary>True if the files in use are known to be corrupt. A node without peers records only the scrub's finding.</summary>
+    public bool IsDamaged => Damage is not null || (ScrubDamage > 0 && !_loop.View.HasPeers);
+
     /// <summary>True if its state is wrong, or cannot be carried on. Nobody reads it, and it applies nothing; log and vote go on.</summary>
     public bool IsHalted { get; private set; }
 

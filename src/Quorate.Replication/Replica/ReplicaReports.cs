@@ -33,7 +33,8 @@ internal sealed class ReplicaReports(
         var key = new StatusKey(
             raft.Role, raft.Term, raft.Vote, Leader, raft.Commit, raft.LogBytes, engine.Applied.Index,
             raft.Membership, engine.DiskBytes + engine.UnflushedBytes, engine.HeldBytes, _leaderChanges, places,
-            replica.Pressure, engine.MergedBytes, check.Counts, replica.ScrubbedBytes, replica.ScrubDamage);
+            replica.Pressure, engine.MergedBytes, check.Counts, replica.ScrubbedBytes, replica.ScrubDamage,
+            replica.IsDamaged);
         if (LastStatus is { } known && key == _statusKey) { return known; }
         _statusKey = key;
         return LastStatus = MakeStatus(engine, standbys);
@@ -93,6 +94,7 @@ internal sealed class ReplicaReports(
             Checks = check.Counts,
             ScrubbedBytes = replica.ScrubbedBytes,
             ScrubDamage = replica.ScrubDamage,
+            IsDamaged = replica.IsDamaged,
             Operations = machine.Operations,
             Transactions = replica.Transactions,
             Revision = replica.IsBlank ? 0 : replica.Revision,
@@ -109,5 +111,5 @@ internal sealed class ReplicaReports(
     private readonly record struct StatusKey(
         Role Role, Term Term, ReplicaId Vote, ReplicaId Leader, LogIndex Commit, long LogBytes, LogIndex Applied,
         Membership Membership, long DiskBytes, long HeldBytes, long LeaderChanges, int Places, int Pressure,
-        long MergedBytes, CheckCounts Checks, long ScrubbedBytes, long ScrubDamage);
+        long MergedBytes, CheckCounts Checks, long ScrubbedBytes, long ScrubDamage, bool IsDamaged);
 }

@@ -37,6 +37,20 @@ public sealed class SafetyModelTests
         ["the map may be old"] = (
             Cluster() with { IsConfirmed = false }, "degraded: the cluster's leader has not confirmed",
             "not safe: 1, 2, 3 must keep running"),
+        ["a link between two members is cut"] = (
+            Reporting(Cluster(), 3, static one => one with { Disconnected = [new(2)] }),
+            "degraded: member 2 has no connection to 3", "not safe: 1 must keep running"),
+        ["a replica is corrupt"] = (
+            Corrupt(Cluster(), 1), "degraded: replicas are corrupt in 1 shard (default)",
+            "not safe: 2, 3 must keep running"),
+        ["all replicas are corrupt"] = (
+            Corrupt(Corrupt(Corrupt(Cluster(), 1), 2), 3), "critical: data is corrupt in 1 shard (default)",
+            "not safe: no member can fail"),
+        ["a member cannot connect again"] = (
+            Reporting(
+                Cluster(), 1,
+                static one => one with { Risks = [new(SafetyLevel.Degraded, "it is late") { PreventsLinks = true }] }),
+            "degraded: on member 1, it is late", "not safe: 2, 3 must keep running"),
         ["a replacement is not promoted"] = (
             Changing(Cluster(1), 4, static one => one with { Traits = new(one.Node, "", 1) }),
             "degraded: member 4 is still a learner", "not safe, although 1 member can fail"),
@@ -241,6 +255,9 @@ public sealed class SafetyModelTests
             Nodes = [.. facts.Placement.Nodes.Select(one => one.Node.Value == id ? change(one) : one)],
         },
     };
+
+    private static SafetyFacts Corrupt(SafetyFacts facts, ulong id) =>
+        Reporting(facts, id, static one => one with { Damaged = [ShardId.First] });
 
     private static SafetyFacts Down(SafetyFacts facts, ulong id) =>
         Reporting(Changing(facts, id, static one => one with { Silence = 1 }), id, static _ => null);

@@ -81,6 +81,31 @@ public sealed class SafetyServerTests : IAsyncDisposable
         await Eventually.HoldsAsync(() => ExpectAsync("health --cluster", 10, "the data is not safe"));
     }
 
+    [Fact]
+    [ExpectsErrors("scrub-found", "replica-damaged")]
+    public async Task A_single_member_is_not_safe_once_its_scrub_has_found_a_corrupt_value()
+    {
+        HostedServer server = await _servers.Start("a", _servers.Founders("a")).ReadyAsync();
+        await Eventually.HoldsAsync(() => ExpectAsync("keyspace create orders", 0, ""));
+        await ExpectAsync($"kv put key {new string('x', 20_000)} --keyspace orders", 0, "");
+        await ExpectAsync("defrag --keyspace orders", 0, "");
+        await Eventually.TrueAsync(() => Values().Length > 0);
+        await Eventually.HoldsAsync(() => ExpectAsync("cluster status", 0, "safe: a must keep running"));
+        await server.StopAsync();
+        foreach (string path in Values())
+        {
+            byte[] bytes = await File.ReadAllBytesAsync(path, TestContext.Current.CancellationToken);
+            bytes[bytes.Length / 2] ^= 1;
+            await File.WriteAllBytesAsync(path, bytes, TestContext.Current.CancellationToken);
+        }
+
+        await _servers.Start("a").ReadyAsync();
+        await Eventually.HoldsAsync(
+            () => ExpectAsync("cluster status", 10, "critical: data is corrupt in 1 shard (orders)"));
+
+        string[] Values() => Directory.GetFiles(_servers.DirectoryOf("a"), "*.val", SearchOption.AllDirectories);
+    }
+
     // Without a login, health learns neither the cluster nor the leader of an endpoint.
     [Fact]
     public async Task Endpoints_that_serve_with_different_voters_are_unhealthy()

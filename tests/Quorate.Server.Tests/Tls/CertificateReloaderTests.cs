@@ -1,6 +1,8 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Quorate.Admin;
 using Quorate.Certs;
+using Quorate.Doors.Safety;
 using Quorate.Fixtures;
 using Quorate.Node.Tls;
 using Xunit;
@@ -115,6 +117,27 @@ public sealed class CertificateReloaderTests : IDisposable
         new CertificateReloader(files, "client", log, clock).WarnOfExpiry();
         Assert.StartsWith($"{severityOfLoad} certificate-loaded", log.All.First(), StringComparison.Ordinal);
         Assert.Equal(isAnnounced, log.All.Any(static line => line.Contains("expires-soon", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void The_safety_verdict_learns_of_certificates_that_expire_or_cannot_be_loaded()
+    {
+        (DateTimeOffset now, TimeSpan life) = (DateTimeOffset.UtcNow, TimeSpan.FromDays(365));
+        CertificateFiles.WriteNew(_authority.Where, "year", CertificateMaker.SelfSigned("x", ["localhost"], now, life));
+        var clock = new CalendarClock { Now = now };
+        TlsIdentity files = _authority.Options("year") with { TrustedCaFile = null };
+        var peer = new CertificateReloader(files, "peer", new LogLines(), clock);
+        Assert.Empty(RisksAfter(300));
+        Assert.Equal([(SafetyLevel.Warning, false)], RisksAfter(360));
+        Assert.Equal([(SafetyLevel.Degraded, true)], RisksAfter(366));
+        File.Delete(files.KeyFile);
+        Assert.Equal([(SafetyLevel.Degraded, true), (SafetyLevel.Warning, false)], RisksAfter(367));
+
+        (SafetyLevel, bool)[] RisksAfter(int days)
+        {
+            clock.Now = now.AddDays(days);
+            return [.. MemberRisks.OfCertificates(peer, clock.Now).Select(static one => (one.Level, one.PreventsLinks))];
+        }
     }
 
     private sealed class CalendarClock : TimeProvider
