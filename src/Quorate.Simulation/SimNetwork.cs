@@ -13,6 +13,7 @@ public sealed class SimNetwork
     private readonly SimCluster _cluster;
     private readonly Prng _random;
     private readonly bool[,] _cut;
+    private readonly bool[,] _pinned;
     private readonly long[,] _extraMicros;
     private readonly long[,] _bytesPerSecond;
     private readonly SimConnection?[,] _connections;
@@ -24,6 +25,7 @@ public sealed class SimNetwork
         _cluster = cluster;
         _random = random;
         _cut = new bool[nodes, nodes];
+        _pinned = new bool[nodes, nodes];
         _extraMicros = new long[nodes, nodes];
         _bytesPerSecond = new long[nodes, nodes];
         _connections = new SimConnection?[nodes, nodes];
@@ -67,7 +69,7 @@ public sealed class SimNetwork
     /// <summary>Cuts or mends one direction. Streams wait for the line to be mended, or until one side gives them up.</summary>
     public void Cut(int from, int to, bool isCut)
     {
-        if (from == to || _cut[from, to] == isCut) { return; }
+        if (from == to || _cut[from, to] == isCut || _pinned[from, to]) { return; }
         _cut[from, to] = isCut;
         _connections[from, to]?.CutChanged(from < to ? 0 : 1);
     }
@@ -109,6 +111,7 @@ public sealed class SimNetwork
     /// <summary>No loss, no cut, no tail, no limit.</summary>
     public void Heal()
     {
+        Array.Clear(_pinned);
         MendCuts();
         Array.Clear(_extraMicros);
         Array.Clear(_bytesPerSecond);
@@ -124,6 +127,14 @@ public sealed class SimNetwork
         if (_noted.TryGetValue(row, out long last) && _cluster.Now < last + 1_000_000) { return; }
         _noted[row] = _cluster.Now;
         _cluster.Strike(row, what, node);
+    }
+
+    /// <summary>Cuts both directions between two nodes. Only <see cref="Heal"/> mends that.</summary>
+    internal void CutUntilHealed(int one, int other)
+    {
+        Cut(one, other, isCut: true);
+        Cut(other, one, isCut: true);
+        _pinned[one, other] = _pinned[other, one] = true;
     }
 
     internal bool IsCut(int from, int to) => _cut[from, to];

@@ -80,6 +80,9 @@ public sealed partial class SimNode
     /// <summary>True after <see cref="Stop"/>, until it is down.</summary>
     public bool IsStopping { get; private set; }
 
+    /// <summary>True while no fault may start it again.</summary>
+    internal bool IsHeldDown { get; set; }
+
     /// <summary>The feature level that its doors see.</summary>
     internal int Level => _core?.Level ?? _cluster.Options.Level;
 
@@ -157,7 +160,7 @@ public sealed partial class SimNode
     /// <summary>Starts it on what its disk holds.</summary>
     public void Start()
     {
-        if (!IsLost) { StartAnyway(); }
+        if (!IsLost && !IsHeldDown) { StartAnyway(); }
     }
 
     /// <summary>Starts it even if it was taken out of service.</summary>

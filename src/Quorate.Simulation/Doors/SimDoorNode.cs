@@ -14,7 +14,7 @@ namespace Quorate.Simulation;
 /// What NodeRuntime, the thread pool and the clock are to the door of a kind, for one life of a node. Requests reach the node in the order in which they were made, as through its
 /// inbox; answers come a moment later, each in its own time. All of it happens on the simulator's thread.
 /// </summary>
-internal sealed class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : DoorScheduler, INodeClient
+internal class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : DoorScheduler, INodeClient
 {
     // From a door to the loop, or back.
     private const long MaxHopMicros = 200;

@@ -15,6 +15,7 @@ public sealed record QuorumLoss : SimFault
     private const long RetryMicros = 30_000;
 
     private SimNode[] _survivors = [];
+    private SimNode? _stale;
     private RecoveryOperator? _operator;
     private DividedRegions? _division;
     private int _crashes; // Those that are yet to come.
@@ -58,12 +59,27 @@ public sealed record QuorumLoss : SimFault
         long wait = (long)NotBefore.TotalMicroseconds + ((end - cluster.Now) * random.Between(1, 40) / 100);
         foreach (SimFault fault in Before) { fault.Start(cluster, cluster.StreamFor(fault.Name), cluster.Now + wait); }
         cluster.After(wait, () => Choose(cluster, random, end));
+        if (cluster.Seed >= VerdictCheck.FirstSeed && random.Chance(1, 2)) { IsolateSurvivor(cluster, random, wait); }
     }
 
     internal override void Mend(SimCluster cluster, TimeSpan within)
     {
         AwaitRecovery(cluster, within);
         foreach (SimFault fault in Before) { fault.Mend(cluster, within); }
+    }
+
+    // It misses the changes of members, keyspaces and placements until the loss, and then takes part in the recovery.
+    private void IsolateSurvivor(SimCluster cluster, Prng random, long before)
+    {
+        SimOptions options = cluster.Options;
+        if (options is { HasStandby: true, Spares: < 2 }) { return; }
+        SimNode stale = _stale =
+            cluster.Nodes[options.HasStandby ? options.Nodes + random.Below(options.Spares) : random.Below(options.Nodes)];
+        cluster.After(random.Between(0, before / 2), () =>
+        {
+            cluster.StrikeLinks("N1", "stale-survivor", stale.Index, (from, _) => from == stale.Index);
+            foreach (SimNode node in cluster.Nodes) { cluster.Network.CutUntilHealed(stale.Index, node.Index); }
+        });
     }
 
     private void AwaitRecovery(SimCluster cluster, TimeSpan within)
@@ -103,6 +119,11 @@ public sealed record QuorumLoss : SimFault
         List<SimNode> left = [.. members.Select(member => cluster.Nodes[(int)member.Node.Value - 1])];
         int count = 1 + random.Below(Math.Max(1, left.Count - 2));
         while (left.Count > count) { left.RemoveAt(random.Below(left.Count)); }
+        if (_stale is not null && members.Any(member => member.Node == _stale.Id) && !left.Contains(_stale))
+        {
+            left.Add(_stale);
+        }
+
         SimNode[] survivors = cluster.Options.HasStandby ? [.. cluster.Nodes.Skip(cluster.Options.Nodes)] : [.. left];
         if (MayLoseStandby && random.Chance(1, 2))
         {

@@ -42,10 +42,26 @@ internal sealed class RecoveryOperator(SimCluster cluster, Prng random, SimNode[
         });
     });
 
+    private static string Describe(RecoveryPlan plan) =>
+        $"{string.Join(' ', plan.Survivors)}; {string.Join(' ', plan.GivenUp)}; {string.Join(' ', plan.Shards)}; "
+        + $"{plan.Objection}; {plan.Gap}; {plan.KeepsTransactions}; {plan.IsDone}; "
+        + string.Join(' ', plan.Orders.Select(static order => Convert.ToHexString(order.Encode())));
+
+    // Each survivor is the first endpoint once.
+    private void DemandOnePlan(List<RecoverySurvey> surveys, RecoveryPlan plan)
+    {
+        for (int first = 1; first < surveys.Count; first++)
+        {
+            string other = Describe(RecoveryPlan.Make([.. surveys[first..], .. surveys[..first]], _request));
+            cluster.Demand(other == Describe(plan), SimCheck.Protocol, $"another order of the survivors gives {other}");
+        }
+    }
+
     private void Step(List<RecoverySurvey> surveys)
     {
         if (random.Chance(1, 20)) { _request = null; }
         var plan = RecoveryPlan.Make(surveys, _request);
+        DemandOnePlan(surveys, plan);
         cluster.Recovery?.Surveyed(surveys, plan);
         State = plan.Objection ?? plan.Waiting ?? "";
         cluster.Note(-1, $"recovery: {State}; {string.Join(' ', plan.Shards)}");

@@ -106,14 +106,14 @@ internal static class LivenessPhase
         return hashes;
     }
 
-    private sealed class Write : ProposeRequest
+    internal sealed class Write : ProposeRequest
     {
         public required Action<bool> Ended { get; init; }
 
         public override void Complete(RequestOutcome outcome, ReadOnlySpan<byte> reply) => Ended(outcome == RequestOutcome.Done);
     }
 
-    private sealed class Read : ReadRequest
+    internal sealed class Read : ReadRequest
     {
         public required Action<bool> Ended { get; init; }
 

@@ -29,7 +29,7 @@ public static class SimRun
         int maxLoops = Math.Max(plan.Options.MaxLoops, plan.Seed >= 1_000_000 ? LoopScenario.MaxLoops : 1);
         SimOptions options = plan.Options with { WindowsFiles = isWindows, MaxLoops = maxLoops };
         if (plan.Seed >= 100_000_000) { options = options with { SpreadsLeaders = true }; }
-        using var cluster = SimCluster.Start(plan.Seed, options, tracer);
+        using var cluster = SimCluster.Start(plan.Seed, VerdictCheck.WithMap(plan, options), tracer);
         SimulationException? failure = null;
         int acknowledged = 0;
         try
@@ -66,6 +66,7 @@ public static class SimRun
     private static void Run(SimCluster cluster, SimPlan plan, out int acknowledged)
     {
         acknowledged = 0;
+        var verdict = VerdictCheck.Of(cluster);
         cluster.RunUntil(c => c.Shards.All(shard => c.LeaderOf(shard) is not null), plan.SetUpWithin);
         if (plan.Options.Keyspaces > 0) { cluster.CreateKeyspaces(plan.SetUpWithin); }
         if (!plan.Options.Layout.IsEmpty) { cluster.CreateLayout(plan.SetUpWithin); }
@@ -73,12 +74,14 @@ public static class SimRun
         if (plan.Options.HasStandby) { cluster.AddStandby(plan.SetUpWithin); }
         cluster.Run(plan.Span, plan.Workloads, [.. plan.Faults, Comparison(plan.Span)]);
         acknowledged = plan.Workloads.Sum(workload => workload.History.Operations.Count(asked => asked.Outcome == HistoryOutcome.Ok));
+        if (cluster.Recovery is null) { verdict?.StopMembers(plan.HealWithin); }
         cluster.Note(-1, $"faults end; all is healed");
         cluster.Heal(withDamage: !plan.DemandsRecovery);
         foreach (SimFault fault in plan.Faults) { fault.Mend(cluster, plan.HealWithin); }
         if (plan.NeedsEveryWorkload) { RunStarved(cluster, plan); }
         if (plan.DemandsRecovery) { LivenessPhase.Run(cluster, plan.Workloads, plan.HealWithin); }
         else { cluster.Run(After, plan.Workloads); }
+        if (plan.DemandsRecovery) { verdict?.AwaitSafe(plan.HealWithin); }
         if (plan.EndsAsleep) { cluster.RunUntil(static c => c.AllRest(), plan.HealWithin); }
         if (plan.DemandsRecovery)
         {

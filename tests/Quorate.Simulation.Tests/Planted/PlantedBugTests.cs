@@ -23,7 +23,8 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         if (int.TryParse(Environment.GetEnvironmentVariable("QUORATE_PLANTED_SEEDS"), CultureInfo.InvariantCulture, out int seeds))
         {
             const int Late = (int)ConversionPlans.FirstSeed; // Some faults strike only from this seed on.
-            bugs = [.. bugs.Select(bug => bug with { From = bug.From < Late ? 1 : Late, Seeds = seeds })];
+            int[] firsts = [1, Late, (int)VerdictCheck.FirstSeed];
+            bugs = [.. bugs.Select(bug => bug with { From = firsts.Last(first => first <= bug.From), Seeds = seeds })];
         }
 
         var hunt = new PlantedHunt(bugs);

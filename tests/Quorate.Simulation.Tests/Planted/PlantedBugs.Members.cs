@@ -15,6 +15,10 @@ internal static partial class PlantedBugs
         {
             Scenario = "quorum-loss",
         },
+        new("verdict-ignores-a-cut-link", 0, "BrokenLinks.CutOffAmong",
+            "Pairs.Length == 0", "Pairs.Length >= 0") { Scenario = "isolation" },
+        new("verdict-ignores-corruption", 0, "SafetyModel.Judge",
+            "ReplicaSafety.JudgeDamage(facts, groups, draft);", "") { Scenario = "damage" },
         new("given-up-members-are-not-called", 0, "SideWatch.Questions",
             "isPrompted || isGivenUp || mayKnowMore", "isPrompted || mayKnowMore") { Scenario = "standby" },
         new("standby-decides-before-the-prepare", 0, "StepOrder.IsInTurn",

@@ -35,6 +35,15 @@ public sealed class PlatformSeedTests
     public void A_standby_region_that_spreads_its_shards_holds() =>
         Sweep.Run("standby", [100_000_000, 100_000_001, 100_000_002, 100_000_004]);
 
+    [Theory]
+    [InlineData("isolation")]
+    [InlineData("damage")]
+    [InlineData("planner")]
+    [InlineData("quorum-loss")]
+    [Trait("Category", "Long")]
+    public void The_safety_verdict_holds(string scenario) =>
+        Sweep.Run(scenario, [VerdictCheck.FirstSeed, VerdictCheck.FirstSeed + 2]);
+
     // This is the scenario of a hundred nodes with thirty, which take seconds and not a minute.
     [Fact]
     [Trait("Category", "Long")]
