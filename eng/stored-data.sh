@@ -446,7 +446,9 @@ if [ ! -e "$data/values.jsonl" ] && [[ $(quorate start --help) == *--schema-regi
   fill_registry
   for pair in 'dynamodb dynamodb' 's3 s3' 'aws sns'; do run "${pair% *}" $python eng/stored-aws.py fill "${pair#* }" PORT; done
   for keyspace in redis kafka dynamodb; do quorate keyspace update $keyspace --shards 2 --endpoints "$(client 0)"; done
-  quorate backup --all --to "$data/values-backups" --endpoints "$(client 0)"
+  incremental=() # In release 5, every new place is incremental.
+  [[ $(quorate backup --help) != *--incremental* ]] || incremental=(--incremental)
+  quorate backup --all "${incremental[@]}" --to "$data/values-backups" --endpoints "$(client 0)"
   large_values 3 20
   ask /v3/kv/range "$everything" >"$data/values-store.jsonl"
   {

@@ -6,7 +6,6 @@ using Quorate.Doors.Safety;
 using Quorate.Node;
 using Quorate.Rpc;
 using Quorate.Rpc.Transactions;
-using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Admin;
 
@@ -23,8 +22,8 @@ internal sealed class AdminService : IAdminService
     private readonly RecentVerdict _verdict;
 
     private AdminService(
-        ServedKeyspace served, ExposureSurvey? survey, Func<S3Folder, CancellationToken, Task<string?>> checkLocation,
-        bool hasBackupKey, DoorHost? host, IPeerDirectory? peers)
+        ServedKeyspace served, ExposureSurvey? survey, PrepareLocation prepareLocation, bool hasBackupKey,
+        DoorHost? host, IPeerDirectory? peers)
     {
         _served = served;
         var records = new ClusterRecords(served);
@@ -50,7 +49,7 @@ internal sealed class AdminService : IAdminService
         Exposure = new ExposureAdmin(served, survey);
         Shards = new ShardAdmin(served, records);
         Recovery = new RecoveryAdmin(served, peers);
-        Schedule = new ScheduleAdmin(served, checkLocation, hasBackupKey);
+        Schedule = new ScheduleAdmin(served, prepareLocation, hasBackupKey);
         Users = new UserAdmin(served, Passwords, spreader);
         Logins = new Logins(served, Passwords, Users, spreader);
         Rotation = new PasswordAdmin(served, Passwords, Users, spreader, Logins.Fresh);
@@ -135,18 +134,18 @@ internal sealed class AdminService : IAdminService
 
     /// <summary>Describes the administration to the client port.</summary>
     /// <param name="survey">Asks all members for their ports. Default: no member is asked.</param>
-    /// <param name="checkLocation">Says why backups cannot go to a location. Default: it refuses all.</param>
+    /// <param name="prepareLocation">Prepares the location of a backup schedule. Default: it refuses all.</param>
     /// <param name="hasBackupKey">True if this member encrypts its backups.</param>
     /// <param name="host">Has the doors that seed files use. Default: there are none.</param>
     /// <param name="peers">Keeps the member's links. Default: an operator can introduce no members.</param>
     public static Administration Describe(
-        ExposureSurvey? survey = null, Func<S3Folder, CancellationToken, Task<string?>>? checkLocation = null,
-        bool hasBackupKey = false, DoorHost? host = null, IPeerDirectory? peers = null)
+        ExposureSurvey? survey = null, PrepareLocation? prepareLocation = null, bool hasBackupKey = false,
+        DoorHost? host = null, IPeerDirectory? peers = null)
     {
-        checkLocation ??= static (_, _) => Task.FromResult<string?>("this server takes no scheduled backups");
+        prepareLocation ??= static (_, _, _) => Task.FromResult<string?>("this server takes no scheduled backups");
         return new(
             AdminRpcs.Calls, AdminRpcs.Streams,
-            served => new AdminService(served, survey, checkLocation, hasBackupKey, host, peers));
+            served => new AdminService(served, survey, prepareLocation, hasBackupKey, host, peers));
     }
 
     /// <summary>Returns the administration of a service's keyspace.</summary>

@@ -12,6 +12,9 @@ internal interface IBackupSource
     /// <summary>True if all dumps show one moment. A keyspace that fails then fails the whole backup.</summary>
     bool IsOneMoment => false;
 
+    /// <summary>True if the operator has asked to make the place incremental.</summary>
+    bool StartsIncrements => false;
+
     /// <summary>The clock that dates the backup and times its retries.</summary>
     TimeProvider Clock => MemberClock.Real;
 

@@ -91,7 +91,9 @@ CONFIGURATION
     ;;
   quorate) # QUORATE is the binary, and MEMBERS lists the etcd endpoints of a cluster.
     "$QUORATE" kv put large "$(head -c 75000 /dev/urandom | base64 -w 0)" --endpoints "$MEMBERS" --timeout 60
-    for round in 1 2; do "$QUORATE" backup --all --exclude s3 --to "s3://$bucket/backups" --endpoints "$MEMBERS"; done
+    for round in 1 2; do
+      "$QUORATE" backup --all --incremental --exclude s3 --to "s3://$bucket/backups" --endpoints "$MEMBERS"
+    done
     "$QUORATE" backup verify "s3://$bucket/backups"
     ;;
   *) python "$here/${client}_work.py" "$bucket" ;;

@@ -7,12 +7,14 @@ using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Admin;
 
+/// <summary>Checks a location, and makes it incremental if asked. Returns why it is unusable, or null.</summary>
+internal delegate Task<string?> PrepareLocation(S3Folder location, bool isIncremental, CancellationToken stop);
+
 /// <summary>Serves schedulepb.BackupSchedule. It only changes the schedule; the members watch it and act.</summary>
 /// <param name="served">The keyspace that is called.</param>
-/// <param name="checkLocation">Says why this member cannot take backups to a location; null if it can.</param>
+/// <param name="prepareLocation">Prepares a location for this member's backups.</param>
 /// <param name="hasBackupKey">True if this member encrypts its backups.</param>
-internal sealed class ScheduleAdmin(
-    ServedKeyspace served, Func<S3Folder, CancellationToken, Task<string?>> checkLocation, bool hasBackupKey)
+internal sealed class ScheduleAdmin(ServedKeyspace served, PrepareLocation prepareLocation, bool hasBackupKey)
 {
     private static readonly RpcError BadLocation = new(GrpcStatus.InvalidArgument, $"the location {S3Folder.Form}");
 
@@ -57,7 +59,7 @@ internal sealed class ScheduleAdmin(
             }
         }
 
-        if (await checkLocation(location, call.Stop).ConfigureAwait(false) is { } problem)
+        if (await prepareLocation(location, request.Incremental, call.Stop).ConfigureAwait(false) is { } problem)
         {
             return new RpcError(GrpcStatus.FailedPrecondition, $"the schedule was not changed: {problem}");
         }
@@ -68,7 +70,7 @@ internal sealed class ScheduleAdmin(
             AllowsUnencrypted = request.AllowUnencrypted && storesChoice,
             Periods = periods,
         };
-        return await Propose(step, call).ConfigureAwait(false);
+        return await Propose(step, call, request.Incremental).ConfigureAwait(false);
     }
 
     public async ValueTask<RpcResult> Show(RpcCall call)
@@ -95,7 +97,7 @@ internal sealed class ScheduleAdmin(
             : _node.ClusterShard == ShardId.Cluster ? null : RpcErrors.ClusterRecordsMove;
     }
 
-    private async ValueTask<RpcResult> Propose(ScheduleStep step, RpcCall call)
+    private async ValueTask<RpcResult> Propose(ScheduleStep step, RpcCall call, bool madeIncremental = false)
     {
         Term term = served.BeginProposal();
         ProposeResult proposed =
@@ -103,10 +105,10 @@ internal sealed class ScheduleAdmin(
         if (served.FailureOf(proposed.Outcome, term) is { } error) { return error; }
         ScheduleState state = ScheduleBook.Decode(proposed.Reply.Span);
         if (step is ScheduleStep.Configure && !state.IsSet) { return RpcErrors.ClusterRecordsMove; } // Too early.
-        return step is ScheduleStep.Request && !state.IsSet ? NoSchedule : Answer(state);
+        return step is ScheduleStep.Request && !state.IsSet ? NoSchedule : Answer(state, madeIncremental);
     }
 
-    private RpcResult Answer(ScheduleState state) => RpcResult.Of(!state.IsSet
+    private RpcResult Answer(ScheduleState state, bool madeIncremental = false) => RpcResult.Of(!state.IsSet
         ? new ScheduleResponse { Header = served.ClusterHeader() }
         : new ScheduleResponse
         {
@@ -129,6 +131,7 @@ internal sealed class ScheduleAdmin(
             Inconsistency = state.Inconsistency,
             Encrypted = state.IsEncrypted,
             AllowUnencrypted = state.AllowsUnencrypted,
+            MadeIncremental = madeIncremental,
         });
 
     private static ScheduledBackup? Describe(BackupAttempt? attempt) => attempt is null ? null : new()

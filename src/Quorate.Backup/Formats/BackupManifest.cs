@@ -84,7 +84,7 @@ internal sealed record BackupManifest(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTime? Moment { get; init; }
 
-    /// <summary>True if later backups in its place may have packs. Releases up to 4 never set it.</summary>
+    /// <summary>True if its place is incremental, so that later backups there may have packs.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool AllowsPacks { get; init; }
 

@@ -32,6 +32,9 @@ internal sealed class RpcBackupSource(
     public bool IsFull { get; init; }
 
     /// <inheritdoc/>
+    public bool StartsIncrements { get; init; }
+
+    /// <inheritdoc/>
     public async Task<ClusterContents> DescribeAsync(CancellationToken stop)
     {
         using RpcClient client =

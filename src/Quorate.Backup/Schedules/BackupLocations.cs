@@ -35,8 +35,9 @@ internal sealed class BackupLocations(
     /// <summary>Opens a location that <see cref="Find"/> has returned.</summary>
     public IBackupStore Open(S3Folder location) => new EncryptedBackupStore(open!(location), keys);
 
-    /// <summary>Says why this member cannot use a location, or returns null if it can list it.</summary>
-    public async Task<string?> CheckAsync(S3Folder location, ClusterId cluster, CancellationToken stop)
+    /// <summary>Lists a location, and makes it incremental if asked. Returns why that failed, or null.</summary>
+    public async Task<string?> PrepareAsync(
+        S3Folder location, bool isIncremental, ClusterId cluster, CancellationToken stop)
     {
         if (open is null) { return $"member {member} is an embedded server, which has no S3 client"; }
         if (Find(location.ToString()) is null)
@@ -51,10 +52,14 @@ internal sealed class BackupLocations(
         {
             using IBackupStore store = Open(location);
             await store.ListAsync(limit.Token);
-            return await store.FindHostAsync(limit.Token) != cluster.Value
-                ? null
-                : $"{location} is in an S3 keyspace of this cluster, so the backups would be lost with it and contain "
-                    + "each other; use storage outside the cluster";
+            if (await store.FindHostAsync(limit.Token) == cluster.Value)
+            {
+                return $"{location} is in an S3 keyspace of this cluster, so the backups would be lost with it and "
+                    + "contain each other; use storage outside the cluster";
+            }
+
+            if (isIncremental) { await IncrementalMark.WriteAsync(store, limit.Token); }
+            return null;
         }
         catch (IOException e)
         {

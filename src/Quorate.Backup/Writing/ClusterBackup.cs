@@ -11,10 +11,6 @@ internal sealed class ClusterBackup
     private const int MaxAttempts = 10;
     private const int MaxHeaderBytes = 1024;
 
-    private const string OldPlace =
-        "This backup is full, because an earlier release has used its place, and scripts may rely on independent "
-        + "files. For incremental backups, use a new place.";
-
     private readonly IBackupSource _source;
     private readonly IBackupStore _store;
     private readonly string _id;
@@ -64,6 +60,7 @@ internal sealed class ClusterBackup
         List<KeyspaceBackup> keyspaces = [];
         _notes.AddRange([.. firstNotes, .. contents.Notes]);
         _earlier = new(_store, contents.Cluster);
+        bool allowsPacks = _source.StartsIncrements || await _earlier.AllowPacksAsync(stop);
         long done = 0;
         foreach ((int index, KeyspaceSettings keyspace) in contents.Keyspaces.Index())
         {
@@ -71,7 +68,7 @@ internal sealed class ClusterBackup
                 progress?.Report(new(keyspace.Name, index + 1, contents.Keyspaces.Length, done + bytes));
 
             KeyspaceBackup? written = _source.IsOneMoment
-                ? await WriteRowsAsync(contents.Cluster, keyspace, Report, stop)
+                ? (allowsPacks ? await WriteRowsAsync(contents.Cluster, keyspace, Report, stop) : null)
                     ?? await WriteDumpAsync(contents.Cluster, keyspace, attempt: 0, Report, stop)
                 : await WriteKeyspaceAsync(contents.Cluster, keyspace, Report, stop);
             if (written is not null)
@@ -107,7 +104,7 @@ internal sealed class ClusterBackup
         {
             Together = _source.IsOneMoment,
             Moment = moment,
-            AllowsPacks = await _earlier.AllowPacksAsync(stop),
+            AllowsPacks = allowsPacks,
             Key = _store.Keys.Current,
         };
 
@@ -240,13 +237,7 @@ internal sealed class ClusterBackup
             try
             {
                 if (!await copy.BeginAsync()) { break; }
-                if (await _earlier!.AllowPacksAsync(stop))
-                {
-                    return await CopyRowsAsync(cluster, keyspace, copy, isFirst, stop);
-                }
-
-                if (!_notes.Contains(OldPlace)) { _notes.Add(OldPlace); }
-                break;
+                return await CopyRowsAsync(cluster, keyspace, copy, isFirst, stop);
             }
             catch (Exception e) when (e is InvalidDataException or NotSupportedException)
             {

@@ -13,9 +13,10 @@ internal sealed class EarlierBackups(IBackupStore store, ulong cluster)
     private Stack<string>? _unread;
     private bool? _allowsPacks;
 
-    /// <summary>False if the place is from release 4, whose users may rely on independent files.</summary>
+    /// <summary>True if the place is incremental. In any other, scripts may rely on independent files.</summary>
     public async Task<bool> AllowPacksAsync(CancellationToken stop) =>
-        !await SearchAsync(() => _allowsPacks is not null, stop) || _allowsPacks == true;
+        (await SearchAsync(() => _allowsPacks is not null, stop) && _allowsPacks == true)
+        || await IncrementalMark.ExistsAsync(store, stop);
 
     /// <summary>Returns the keyspace in the newest backup that has it in packs; null if there is none.</summary>
     /// <exception cref="InvalidDataException">Its list of packs cannot be read.</exception>

@@ -42,6 +42,9 @@ internal sealed class MomentSource : IBackupSource, IAsyncDisposable
     public bool IsOneMoment => true;
 
     /// <inheritdoc/>
+    public bool StartsIncrements => _cluster.StartsIncrements;
+
+    /// <inheritdoc/>
     public TimeProvider Clock => _cluster.Clock;
 
     /// <summary>Writes a backup as of one moment. After a failure it starts again from a new moment.</summary>

@@ -17,7 +17,9 @@ internal static class EtcdSettings
         new(Options(start), EtcdApi.With(Admin(start)), start.Host, start.Log);
 
     private static Administration Admin(DoorStart start) => AdminService.Describe(
-        start.Dashboard.Survey, (location, stop) => start.Backups.CheckAsync(location, start.Node.Cluster, stop),
+        start.Dashboard.Survey,
+        (location, isIncremental, stop) =>
+            start.Backups.PrepareAsync(location, isIncremental, start.Node.Cluster, stop),
         start.Backups.Encrypts, start.Host, start.Peers);
 
     private static RpcServerOptions Options(DoorStart start)

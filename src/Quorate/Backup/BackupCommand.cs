@@ -34,9 +34,9 @@ internal static class BackupCommand
         };
         var full = new Option<bool>("--full")
         {
-            Description = "With --all or --together, write each keyspace as one snapshot file, which shares no rows "
-                + "with other backups. Default: copy only what has changed.",
+            Description = "With --all, write each keyspace as one snapshot file, even if the place is incremental.",
         };
+        Option<bool> incremental = Places.IncrementalOption();
         var only = new Option<string[]>("--only")
         {
             Description = "With --all or --together, include only this keyspace and default. Repeat the flag for each "
@@ -61,15 +61,16 @@ internal static class BackupCommand
         EndpointsOption endpoints = Common.Endpoints();
         var verb = new Verb(
             "backup",
-            "Back up a running cluster, or one of its keyspaces. With --all, each backup restores the whole cluster, "
-            + "and writes only what has changed. Without it, the first backup of the keyspace is full, and later ones "
+            "Back up a running cluster, or one of its keyspaces. With --all, each backup is a folder that "
+            + "restores the whole cluster. Without it, the first backup of the keyspace is full, and later ones "
             + "are incremental. "
             + "Existing backups are never changed. If a run is interrupted, run it again.",
-            "quorate backup --all --to ./backups", "quorate backup --to ./backups-default --every 10m",
-            "quorate backup list ./backups", "quorate backup verify ./backups")
+            "quorate backup --all --to ./backups", "quorate backup --all --incremental --to ./hourly --every 1h",
+            "quorate backup --to ./backups-default --every 10m", "quorate backup list ./backups",
+            "quorate backup verify ./backups")
         {
-            to, all, together, full, every, only, exclude, logins, keyOptions, unencrypted, endpoints, List(),
-            Verify(), Prune(), Export(), ScheduleCommand.Create(),
+            to, all, together, incremental, full, every, only, exclude, logins, keyOptions, unencrypted, endpoints,
+            List(), Verify(), Prune(), Export(), ScheduleCommand.Create(),
         };
         verb.SetAction(async (parsed, stop) =>
         {
@@ -93,6 +94,12 @@ internal static class BackupCommand
             if (parsed.GetValue(full) && !isCluster)
             {
                 throw new CliException(ExitCode.Usage, "--full needs --all or --together.");
+            }
+
+            if (parsed.GetValue(incremental) && (!isCluster || parsed.GetValue(full)))
+            {
+                throw new CliException(
+                    ExitCode.Usage, "--incremental needs --all or --together, and cannot be combined with --full.");
             }
 
             BackupKeys keys = keyOptions.Read(parsed, Places.IsRemote(place) ? null : place);
@@ -128,6 +135,7 @@ internal static class BackupCommand
                 {
                     RefusesEncrypted = keys.Current is null && !allowsUnencrypted,
                     IsFull = parsed.GetValue(full),
+                    StartsIncrements = parsed.GetValue(incremental),
                 };
             }
         });
@@ -190,7 +198,9 @@ internal static class BackupCommand
         try
         {
             string id = await BackupShelf.NextIdAsync(store, stop);
-            await WriteAsync(parsed, progress => isTogether
+            bool suggestsIncrements = !source.IsFull && !source.StartsIncrements
+                && !(await BackupShelf.ListAsync(store, stop)).Any(static one => one.IsComplete);
+            await WriteAsync(parsed, suggestsIncrements, progress => isTogether
                 ? MomentSource.WriteAsync(source, store, id, BackupManifest.Manual, progress, stop)
                 : MomentSource.WriteOrFallBackAsync(source, store, id, BackupManifest.Manual, progress, stop));
         }
@@ -209,13 +219,14 @@ internal static class BackupCommand
         }
     }
 
-    private static async Task WriteAsync(ParseResult parsed, Func<ProgressLine, Task<BackupManifest>> write)
+    private static async Task WriteAsync(
+        ParseResult parsed, bool suggestsIncrements, Func<ProgressLine, Task<BackupManifest>> write)
     {
         InvocationConfiguration console = parsed.InvocationConfiguration;
         using var progress = new ProgressLine(console.Error);
         BackupManifest backup = await write(progress);
         progress.Clear();
-        ClusterBackupListing.Print(backup, console.Output, console.Error);
+        ClusterBackupListing.Print(backup, console.Output, console.Error, suggestsIncrements);
     }
 
     private static async Task DemandOneKeyspaceAsync(
@@ -275,7 +286,8 @@ internal static class BackupCommand
             using IBackupStore store = OpenForCluster(place, backupKeys);
             Catalog catalog = DoorTable.Kinds.Catalog;
             await WriteAsync(
-                parsed, progress => StoppedMemberSource.ExportAsync(from, masters, store, catalog, progress, stop));
+                parsed, suggestsIncrements: false,
+                progress => StoppedMemberSource.ExportAsync(from, masters, store, catalog, progress, stop));
             return ExitCode.Ok;
         }));
         return verb;

@@ -15,7 +15,8 @@ internal static class ClusterBackupListing
     public const string PlaintextWarning = "Warning: This backup is not encrypted.";
 
     /// <summary>Prints a backup that was just written.</summary>
-    public static void Print(BackupManifest backup, TextWriter output, TextWriter error)
+    public static void Print(
+        BackupManifest backup, TextWriter output, TextWriter error, bool suggestsIncrements = false)
     {
         Table.Write(
             output,
@@ -33,6 +34,11 @@ internal static class ClusterBackupListing
         if (backup.CopiedBytes < backup.Bytes)
         {
             output.WriteLine($"Copied {Table.Size(backup.CopiedBytes)}. Earlier backups had the rest.");
+        }
+
+        if (suggestsIncrements && !backup.AllowsPacks)
+        {
+            output.WriteLine("Backups in this place are full. To copy only what has changed, add --incremental.");
         }
 
         PrintNotes(backup, error);
@@ -57,18 +63,25 @@ internal static class ClusterBackupListing
     public static string Encryption(ulong? keyId) =>
         keyId is { } id ? $", encrypted with key {MasterKey.Format(id)}" : "";
 
-    /// <summary>Prints one line for each backup. Returns false if a manifest is damaged.</summary>
+    /// <summary>Prints one line for each backup. Returns false if it sees damage.</summary>
     public static async Task<bool> ListAsync(
         IBackupStore store, IEnumerable<StoredBackup> backups, bool asJson, TextWriter output, CancellationToken stop)
     {
         bool isGood = true;
+        HashSet<string> filledFolders = [];
         foreach (StoredBackup stored in backups)
         {
-            (BackupManifest? backup, string state) = (null, "incomplete");
+            (BackupManifest? backup, string state, string reason) = (null, "incomplete", "");
             ulong? keyId = null;
             try
             {
                 if (stored.IsComplete) { backup = await BackupShelf.ReadAsync(store, stored.Id, stop); }
+                if (backup is not null && await LacksSharedFilesAsync(store, backup, filledFolders, stop))
+                {
+                    if (await WasDeletedAsync(store, stored, stop)) { continue; }
+                    (isGood, backup, state) = (false, null, "damaged");
+                    reason = $": its shared files are missing; copy its subfolders and the folder {ChunkPool.Folder}";
+                }
             }
             catch (CorruptFileException)
             {
@@ -86,10 +99,11 @@ internal static class ClusterBackupListing
                 json["keyId"] = (keyId ?? backup?.Key?.Id) is { } key ? MasterKey.Format(key) : null;
                 output.WriteLine(json.ToJsonString());
             }
-            else if (backup is null) { output.WriteLine($"{stored.Id}  {state}{Encryption(keyId)}"); }
+            else if (backup is null) { output.WriteLine($"{stored.Id}  {state}{reason}{Encryption(keyId)}"); }
             else
             {
-                output.WriteLine($"{backup.Id}  {TerminalText.Clean(backup.Origin)}, {Summary(backup)}");
+                string sharing = IsIncremental(backup) ? ", incremental" : "";
+                output.WriteLine($"{backup.Id}  {TerminalText.Clean(backup.Origin)}, {Summary(backup)}{sharing}");
                 foreach (string line in Remarks(backup)) { output.WriteLine($"  {line}"); }
             }
         }
@@ -145,6 +159,29 @@ internal static class ClusterBackupListing
         return !isGood ? ExitCode.Integrity
             : lacksKey || (hasSkipped && !hasVerified) ? ExitCode.Precondition
             : ExitCode.Ok;
+    }
+
+    private static bool IsIncremental(BackupManifest backup) => backup.Format == BackupManifest.PackFormat;
+
+    // This finds the copy of a backup's folder that was made without the shared files. Only "verify" finds all damage.
+    private static async Task<bool> LacksSharedFilesAsync(
+        IBackupStore store, BackupManifest backup, HashSet<string> filledFolders, CancellationToken stop)
+    {
+        foreach (KeyspaceBackup keyspace in backup.Keyspaces)
+        {
+            string packs = $"keyspace-{keyspace.Settings.Name}{PackList.FolderSuffix}";
+            if (keyspace.Chunks?.Bytes > 0 && !await HasFilesAsync(ChunkPool.Folder)) { return true; }
+            if (keyspace.Rows?.Bytes > 0 && !await HasFilesAsync($"{ChunkPool.Folder}/{packs}")
+                && !await HasFilesAsync($"{backup.Id}/{packs}"))
+            {
+                return true;
+            }
+        }
+
+        return false;
+
+        async Task<bool> HasFilesAsync(string folder) => filledFolders.Contains(folder)
+            || (await store.ListAsync(folder, stop).AnyAsync(stop) && filledFolders.Add(folder));
     }
 
     // A schedule's retention may run meanwhile. A backup that the operator has named was not listed, and has no files.
@@ -217,6 +254,7 @@ internal static class ClusterBackupListing
         ["state"] = "complete",
         ["origin"] = backup.Origin,
         ["together"] = backup.Together,
+        ["incremental"] = IsIncremental(backup),
         ["cluster"] = backup.Cluster,
         ["started"] = backup.Started.ToString("u", CultureInfo.InvariantCulture),
         ["asOf"] = BackupChoice.TimeOf(backup).ToString("u", CultureInfo.InvariantCulture),

@@ -26,6 +26,13 @@ internal static class Places
         HelpName = "id",
     };
 
+    /// <summary><c>--incremental</c> of the commands that take cluster backups.</summary>
+    public static Option<bool> IncrementalOption() => new("--incremental")
+    {
+        Description = "Make the place incremental: from now on, its cluster backups copy only what has changed, and "
+            + "share files. Default: as the place was, and self-contained backups in a new place.",
+    };
+
     /// <summary>
     /// Splits the path of a backup's own folder into its place and id. Any other path is returned with the given id.
     /// </summary>

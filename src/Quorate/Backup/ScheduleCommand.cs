@@ -58,6 +58,7 @@ internal static class ScheduleCommand
             HelpName = "count",
         };
         (Option<int?> hourly, Option<int?> daily) = (Period("--keep-hourly", "hours"), Period("--keep-daily", "days"));
+        Option<bool> incremental = Places.IncrementalOption();
         Option<bool> unencrypted = BackupKeyOptions.AllowUnencrypted();
         return Subcommand(
             "set",
@@ -69,17 +70,22 @@ internal static class ScheduleCommand
                     RequestOf(parsed.GetValue(to)!, parsed.GetValue(every)!, parsed.GetValue(keep));
                 AddPeriods(request, new(parsed.GetValue(hourly) ?? 0, parsed.GetValue(daily) ?? 0));
                 request.AllowUnencrypted = parsed.GetValue(unencrypted);
+                request.Incremental = parsed.GetValue(incremental);
                 ScheduleResponse schedule = await VerbCalls.CallAsync(
                     cluster.Client, Rpcs.ScheduleSet, request, cluster.Timeout, isWrite: true, stop);
                 cluster.Print(schedule, Lines(schedule));
-                return request.Retention is null || schedule.Retention is not null
+                string? ignored = request.Retention is not null && schedule.Retention is null
+                    ? "--keep-hourly and --keep-daily, so the schedule now retains all backups"
+                    : request.Incremental && !schedule.MadeIncremental
+                        ? "--incremental, so the schedule was set without it"
+                        : null;
+                return ignored is null
                     ? ExitCode.Ok
                     : throw new CliException(
                         ExitCode.Precondition,
-                        "The member is too old for --keep-hourly and --keep-daily, so the schedule now retains all "
-                        + "backups. Upgrade all members, and set it again.");
+                        $"The member is too old for {ignored}. Upgrade all members, and set it again.");
             },
-            SetExample, to, every, keep, hourly, daily, unencrypted);
+            SetExample, to, every, keep, hourly, daily, incremental, unencrypted);
 
         static Option<int?> Period(string name, string unit) => new(name)
         {

@@ -42,6 +42,12 @@ internal static class InitInstructions
                     + "--cacert \"$QUORATE_CACERT\" put greeting hello",
                 .. DoorTable.Kinds.All.Select(kind => kind.SecureExample(new Uri(members[0].UrlOf(kind).Text))),
             ]);
+        Section(
+            "Back up regularly, to another machine's disk. With --incremental, later backups copy only the changes:",
+            [
+                "quorate backup --all --incremental --to backups --backup-key-file "
+                    + Quoted(files.PathOf(ClusterFiles.BackupKey)),
+            ]);
         Section("To prepare another member:", $"quorate init NAME=HOST --join --dir {root}");
         output.WriteLine(
             $"The certificates last {CertCommand.CertificateDays} days. Renew them in time, and copy each "

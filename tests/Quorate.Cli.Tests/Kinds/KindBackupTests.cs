@@ -29,7 +29,7 @@ public sealed class KindBackupTests
             for (int i = 0; i < 6; i++) { await ledger.WriteAsync(client, size: 20_000); }
         });
         await cluster.ConvergeAsync();
-        await cluster.RunAsync($"backup --together --to {place}");
+        await cluster.RunAsync($"backup --together --incremental --to {place}");
         await cluster.ServesAsync("a");
         await cluster.RunAsync($"backup --together --to {place}");
         await AssertCheapAsync();

@@ -8,12 +8,15 @@ public sealed class BackupRoutines : Routine
 {
     [Fact]
     [Follows("backup.md", "Back up a cluster", "Copy and delete backups", "Restore a cluster", "Restore one keyspace")]
+    [Follows("backup.md", "Take incremental backups")]
     public async Task A_cluster_and_each_keyspace_are_restored()
     {
         await BeginAsync(Founders);
         Type("quorate keyspace create orders", "quorate kv put first kept --keyspace orders");
         Follow("Back up a cluster");
         Follow("Copy and delete backups");
+        Follow("Take incremental backups");
+        Type("quorate backup verify ./hourly");
         StartEmptyCluster();
         Follow("Restore a cluster");
         Machines.Lose("b");

@@ -113,7 +113,8 @@ public sealed class SecureStartTests : IDisposable
         await ShowsAsync("<html", $"curl -sSL --cacert cluster/ca.crt https://{Host(0)}:{2378 + Offset}/login");
         await Eventually.HoldsAsync(() => Assert.DoesNotMatch("why:", Type("quorate auth status")));
         await ShowsAsync("", "quorate snapshot save saved --backup-key-file cluster/backup.key");
-        Assert.Equal("", Type("grep -rl greeting saved ?.quorate || test $? = 1"));
+        await ShowsAsync("is complete", Commands(printed, "Back up").Single());
+        Assert.Equal("", Type("grep -rl greeting saved backups ?.quorate || test $? = 1"));
     }
 
     private async Task StartAndReadAsync(int member)

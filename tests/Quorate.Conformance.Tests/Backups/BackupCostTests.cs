@@ -53,7 +53,8 @@ public sealed class BackupCostTests
         long BackUp(string when)
         {
             (long before, long started) = (SizeOf(place), Stopwatch.GetTimestamp());
-            Tool.Quorate("backup", "--together", "--to", place, "--backup-key-file", key, "-e", cluster.Endpoints)
+            Tool.Quorate(
+                "backup", "--all", "--incremental", "--to", place, "--backup-key-file", key, "-e", cluster.Endpoints)
                 .Succeeded();
             (TimeSpan time, long bytes) = (Stopwatch.GetElapsedTime(started), SizeOf(place) - before);
             TestContext.Current.TestOutputHelper!.WriteLine($"{when}: {bytes >> 10} KiB in {time.TotalSeconds:F2} s");

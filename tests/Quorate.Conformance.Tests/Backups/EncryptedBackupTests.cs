@@ -59,7 +59,8 @@ public sealed class EncryptedBackupTests : IDisposable
             await ExpectAsync(0, "is complete", "backup", "--all", "--to", In("plain"), endpoints);
             Assert.Equal(Markers, Found("plain"));
 
-            await ExpectAsync(0, "encrypted with key", "backup", "--all", "--to", In("safe/all"), OldKey, endpoints);
+            await ExpectAsync(
+                0, "encrypted with key", "backup", "--all", "--incremental", "--to", In("safe/all"), OldKey, endpoints);
             await ExpectAsync(0, "of which 0 B", "backup", "--all", "--to", In("safe/all"), OldKey, endpoints);
             await ExpectAsync(3, "Nothing was backed up", "backup", "--all", "--to", In("safe/all"), endpoints);
             await ExpectAsync(

@@ -38,6 +38,8 @@ internal sealed class BackedUpShard : IBackupSource, IDisposable
 
     public bool IsOneMoment => true;
 
+    public bool StartsIncrements { get; set; } = true;
+
     private DumpHeader Header => new(Cluster, Since: 0, Revision: 1, Compacted: 1, "test");
 
     public static byte[] KeyOf(int row)
@@ -74,12 +76,7 @@ internal sealed class BackedUpShard : IBackupSource, IDisposable
     }
 
     /// <summary>Opens a view, which lasts until the next one.</summary>
-    public SimRowSource Pin()
-    {
-        Publish();
-        _view?.Dispose();
-        return new([new(_view = Engine.OpenReadView(), Header)], _content);
-    }
+    public SimRowSource Pin() => new([new(OpenView(), Header)], _content);
 
     /// <summary>Overwrites all values in value files, so that every read of one fails.</summary>
     public void DestroyValues()
@@ -99,7 +96,7 @@ internal sealed class BackedUpShard : IBackupSource, IDisposable
 
     public async Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop)
     {
-        using var dump = new DumpWriter(Header, _content.Records(_view!, Header));
+        using var dump = new DumpWriter(Header, _content.Records(OpenView(), Header));
         for (var frame = new ByteWriter(); dump.MoveNext(frame); frame.Clear())
         {
             await to.WriteAsync(frame.WrittenMemory, stop);
@@ -110,6 +107,13 @@ internal sealed class BackedUpShard : IBackupSource, IDisposable
     {
         _view?.Dispose();
         Engine.Dispose();
+    }
+
+    private IReadView OpenView()
+    {
+        Publish();
+        _view?.Dispose();
+        return _view = Engine.OpenReadView();
     }
 
     private void Publish() => Engine.Publish(new(new(Engine.Applied.Index.Value + 1), new(1)));

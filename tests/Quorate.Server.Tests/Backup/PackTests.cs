@@ -263,18 +263,30 @@ public sealed class PackTests : IDisposable
     }
 
     [Fact]
-    public async Task A_place_of_release_4_gets_dumps_even_after_its_old_backups_are_gone()
+    public async Task A_place_is_incremental_only_by_a_choice_that_its_backups_pass_on()
     {
-        using var shard = new BackedUpShard(rows: 1, valueBytes: 600);
-        BackupManifest old = await BackUpAsync(shard, _bucket) with { AllowsPacks = false };
-        _bucket.Files[BackupShelf.ManifestOf(old.Id)] = (old.Encode(), default);
-        shard.Put(1, 60_000);
-        for (int round = 0; round < 2; round++)
+        using var shard = new BackedUpShard(rows: 100, valueBytes: 600) { StartsIncrements = false };
+        Assert.False(await IsIncrementalAsync());
+        Assert.False(await IsIncrementalAsync());
+        foreach (string name in _bucket.Files.Keys.ToArray()) { _bucket.Files[name] = ([], default); }
+        Assert.False(await IsIncrementalAsync());
+
+        shard.StartsIncrements = true;
+        Assert.True(await IsIncrementalAsync());
+        shard.StartsIncrements = false;
+        Assert.True(await IsIncrementalAsync());
+
+        _bucket.Files.Clear();
+        Assert.False(await IsIncrementalAsync());
+        await IncrementalMark.WriteAsync(_bucket, Stop);
+        await ChunkPruning.RunAsync(_bucket, Stop);
+        Assert.True(await IsIncrementalAsync());
+
+        async Task<bool> IsIncrementalAsync()
         {
-            BackupManifest next = await BackUpAsync(shard, _bucket);
-            Assert.Equal(BackupManifest.DumpFormat, next.Format);
-            Assert.Contains("use a new place", Assert.Single(next.Notes), StringComparison.Ordinal);
-            await DeleteOldestAsync(_bucket);
+            BackupManifest backup = await BackUpAsync(shard, _bucket);
+            Assert.Empty(backup.Notes);
+            return !_bucket.Files.ContainsKey(BackupShelf.DumpOf(backup.Id, Name));
         }
     }
 
