@@ -55,13 +55,27 @@ public sealed class ClusterBackupTests : IDisposable
     [InlineData(false)]
     public async Task A_failed_moment_is_repeated_unless_a_member_is_too_old(bool isOneMoment)
     {
-        var source = new Source { IsTooOld = !isOneMoment };
-        BackupManifest backup = await MomentSource.WriteOrFallBackAsync(
-            source, new DirectoryBackupStore(Place), BackupShelf.NewId(), BackupManifest.Manual, progress: null,
-            TestContext.Current.CancellationToken);
+        BackupManifest backup =
+            await WriteMomentAsync(new Source { IsTooOld = !isOneMoment }, MomentFallback.WithoutTransactions);
         Assert.Equal((isOneMoment, 3), (backup.Together, backup.Keyspaces.Length));
         string listed = await ExpectAsync(ExitCode.Ok, "backup", "list", Place);
         Assert.Equal(!isOneMoment, listed.Contains("Note: A member is too old.", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_backup_without_a_moment_is_written_and_restored_only_by_choice()
+    {
+        await Assert.ThrowsAsync<MomentUnsupportedException>(
+            () => WriteMomentAsync(new Source { IsTooOld = true }, MomentFallback.Never));
+        await Assert.ThrowsAsync<BackupInterruptedException>(
+            () => WriteMomentAsync(new Source { FailedPins = int.MaxValue }, MomentFallback.WithoutTransactions));
+        Assert.False(Directory.Exists(Place));
+
+        BackupManifest good = await WriteMomentAsync(new Source(), MomentFallback.Never);
+        BackupManifest torn = await WriteMomentAsync(new Source { FailedPins = int.MaxValue }, MomentFallback.Always);
+        string[] restore = ["restore", Place, "--data-dir", In("a")];
+        Assert.Contains($"{good.Id} is as of one moment", await ExpectAsync(ExitCode.Precondition, restore));
+        Assert.Contains("not as of one moment", await ExpectAsync(ExitCode.Ok, [.. restore, "--backup", torn.Id]));
     }
 
     [Fact]
@@ -327,6 +341,14 @@ public sealed class ClusterBackupTests : IDisposable
         source, new DirectoryBackupStore(Place), id ?? BackupShelf.NewId(), BackupManifest.Manual, progress: null,
         firstNotes: [], TestContext.Current.CancellationToken);
 
+    private async Task<BackupManifest> WriteMomentAsync(Source source, MomentFallback fallback)
+    {
+        CancellationToken stop = TestContext.Current.CancellationToken;
+        using var store = new DirectoryBackupStore(Place);
+        string id = await BackupShelf.NextIdAsync(store, stop);
+        return await MomentSource.WriteAsync(source, store, id, BackupManifest.Manual, fallback, progress: null, stop);
+    }
+
     private sealed class Views(Source source) : IMomentViews
     {
         public Task DumpAsync(KeyspaceSettings keyspace, Stream to, CancellationToken stop) =>
@@ -344,6 +366,8 @@ public sealed class ClusterBackupTests : IDisposable
 
         public bool IsTooOld { get; init; }
 
+        public int FailedPins { get; init; } = 1;
+
         public ulong Cluster { get; init; } = 0xC1;
 
         public long Revision { get; init; } = 1;
@@ -356,7 +380,7 @@ public sealed class ClusterBackupTests : IDisposable
             Task.FromResult(new ClusterContents(Cluster, [.. Keyspaces]));
 
         public Task<IMomentViews> PinAsync(ClusterContents contents, CancellationToken stop) =>
-            _pins++ > 0 ? Task.FromResult<IMomentViews>(new Views(this))
+            _pins++ >= FailedPins ? Task.FromResult<IMomentViews>(new Views(this))
             : IsTooOld ? throw new MomentUnsupportedException("A member is too old")
             : throw new BackupInterruptedException("a shard did not answer");
 

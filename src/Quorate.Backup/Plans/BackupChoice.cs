@@ -47,10 +47,13 @@ internal static class BackupChoice
 
         if (asOf is { } time) { candidates = Before(time, candidates, store.Place); }
         BackupManifest chosen = await BackupShelf.ReadAsync(store, candidates[^1].Stored.Id, stop);
-        foreach (BackupManifest other in candidates.Select(static one => one.Manifest).OfType<BackupManifest>())
+        foreach (BackupManifest other in candidates.Select(static one => one.Manifest).OfType<BackupManifest>()
+            .Reverse())
         {
             string? doubt = other.Cluster != chosen.Cluster ? $"{store.Place} has backups of several clusters"
                 : IsAhead(other, chosen) ? $"Backup {chosen.Id} has the latest date, but {other.Id} has later writes"
+                : other.Together && !chosen.Together && chosen.Origin != BackupManifest.Exported
+                    ? $"Backup {chosen.Id} may have only a part of a transaction, but {other.Id} is as of one moment"
                 : null;
             if (doubt is not null)
             {

@@ -148,8 +148,8 @@ internal sealed class ScheduleRunner(
         {
             using IBackupStore store = locations.Open(location);
             await BackupShelf.DemandKeyAsync(store, claim.Token);
-            return await MomentSource.WriteOrFallBackAsync(
-                source, store, id, BackupManifest.Scheduled, progress: null, claim.Token);
+            return await MomentSource.WriteAsync(
+                source, store, id, BackupManifest.Scheduled, MomentFallback.Always, progress: null, claim.Token);
         }
         finally
         {

@@ -29,6 +29,19 @@ internal interface IMomentViews : IAsyncDisposable
 /// <summary>The cluster cannot pin a moment until all its members are upgraded.</summary>
 internal sealed class MomentUnsupportedException(string message, Exception? inner = null) : IOException(message, inner);
 
+/// <summary>When a backup that finds no moment reads the shards one after another, instead of failing.</summary>
+internal enum MomentFallback
+{
+    /// <summary>It always fails.</summary>
+    Never,
+
+    /// <summary>Only if the members are too old for transactions, so that it cannot have half of one.</summary>
+    WithoutTransactions,
+
+    /// <summary>Whatever the reason, because such a backup is better than none.</summary>
+    Always,
+}
+
 /// <summary>Supplies a cluster backup from views of one moment.</summary>
 internal sealed class MomentSource : IBackupSource, IAsyncDisposable
 {
@@ -47,11 +60,15 @@ internal sealed class MomentSource : IBackupSource, IAsyncDisposable
     /// <inheritdoc/>
     public TimeProvider Clock => _cluster.Clock;
 
-    /// <summary>Writes a backup as of one moment. After a failure it starts again from a new moment.</summary>
+    /// <summary>
+    /// Writes a backup as of one moment. After a failure it starts again from a new moment. If it falls back, the first
+    /// note of the manifest gives the reason.
+    /// </summary>
     public static async Task<BackupManifest> WriteAsync(
-        IRunningCluster cluster, IBackupStore store, string id, string origin, IProgress<BackupProgress>? progress,
-        CancellationToken stop)
+        IRunningCluster cluster, IBackupStore store, string id, string origin, MomentFallback fallback,
+        IProgress<BackupProgress>? progress, CancellationToken stop)
     {
+        string reason;
         for (int attempt = 1; ; attempt++)
         {
             try
@@ -59,37 +76,27 @@ internal sealed class MomentSource : IBackupSource, IAsyncDisposable
                 await using var source = new MomentSource(cluster);
                 return await ClusterBackup.WriteAsync(source, store, id, origin, progress, firstNotes: [], stop);
             }
+            catch (MomentUnsupportedException e) when (fallback != MomentFallback.Never)
+            {
+                reason = e.Message;
+                break;
+            }
             catch (BackupInterruptedException e) when (!e.IsFinal)
             {
                 if (attempt == BackupMoment.MaxAttempts)
                 {
-                    throw new BackupInterruptedException(
-                        $"All {attempt} attempts at a backup as of one moment failed: {e.Message}", e);
+                    reason = $"All {attempt} attempts at a backup as of one moment failed: {e.Message}";
+                    if (fallback == MomentFallback.Always) { break; }
+                    throw new BackupInterruptedException(reason, e);
                 }
             }
 
             cluster.UseNextEndpoint();
             await Task.Delay(BackupMoment.PauseAfter(attempt), cluster.Clock, stop);
         }
-    }
 
-    /// <summary>
-    /// Like <see cref="WriteAsync"/>, but if that fails it reads the shards one after another, because such a backup is
-    /// better than none. The first note of its manifest gives the reason.
-    /// </summary>
-    public static async Task<BackupManifest> WriteOrFallBackAsync(
-        IRunningCluster cluster, IBackupStore store, string id, string origin, IProgress<BackupProgress>? progress,
-        CancellationToken stop)
-    {
-        try
-        {
-            return await WriteAsync(cluster, store, id, origin, progress, stop);
-        }
-        catch (IOException e) when (e is BackupInterruptedException { IsFinal: false } or MomentUnsupportedException)
-        {
-            string note = $"{e.Message.TrimEnd('.')}. The shards were read one after another instead.";
-            return await ClusterBackup.WriteAsync(cluster, store, id, origin, progress, [note], stop);
-        }
+        string note = $"{reason.TrimEnd('.')}. The shards were read one after another instead.";
+        return await ClusterBackup.WriteAsync(cluster, store, id, origin, progress, [note], stop);
     }
 
     /// <summary>Lists the keyspaces. The first call also holds their chunks, and then pins their views.</summary>

@@ -25,12 +25,17 @@ internal static class BackupCommand
         var all = new Option<bool>("--all")
         {
             Description = "Back up the whole cluster: every keyspace with its settings and users, as of one moment. "
-                + "Writes pause briefly, and for 2 s at most. If no moment can be found, the backup is still written, "
-                + "with a warning.",
+                + "Writes pause briefly, and for 2 s at most. Exit code 4 if no moment can be found.",
         };
         var together = new Option<bool>("--together")
         {
-            Description = "Like --all, but fail instead of writing a backup that is not as of one moment.",
+            Description = "Like --all, but also fail if the members are too old for transactions, and therefore for a "
+                + "backup as of one moment.",
+        };
+        var inconsistent = new Option<bool>("--allow-inconsistent")
+        {
+            Description = "With --all, read the shards one after another if no moment can be found. The backup may "
+                + "then have only a part of a transaction.",
         };
         var full = new Option<bool>("--full")
         {
@@ -69,8 +74,8 @@ internal static class BackupCommand
             "quorate backup --to ./backups-default --every 10m", "quorate backup list ./backups",
             "quorate backup verify ./backups")
         {
-            to, all, together, incremental, full, every, only, exclude, logins, keyOptions, unencrypted, endpoints,
-            List(), Verify(), Prune(), Export(), ScheduleCommand.Create(),
+            to, all, together, incremental, full, inconsistent, every, only, exclude, logins, keyOptions, unencrypted,
+            endpoints, List(), Verify(), Prune(), Export(), ScheduleCommand.Create(),
         };
         verb.SetAction(async (parsed, stop) =>
         {
@@ -94,6 +99,12 @@ internal static class BackupCommand
             if (parsed.GetValue(full) && !isCluster)
             {
                 throw new CliException(ExitCode.Usage, "--full needs --all or --together.");
+            }
+
+            if (parsed.GetValue(inconsistent) && (!isCluster || parsed.GetValue(together)))
+            {
+                throw new CliException(
+                    ExitCode.Usage, "--allow-inconsistent needs --all, and cannot be combined with --together.");
             }
 
             if (parsed.GetValue(incremental) && (!isCluster || parsed.GetValue(full)))
@@ -122,8 +133,11 @@ internal static class BackupCommand
 
             using IBackupStore store = OpenForCluster(place, keys);
             Func<string, EndpointAccess> access = logins.Access(parsed, endpoints);
+            MomentFallback fallback = parsed.GetValue(together) ? MomentFallback.Never
+                : parsed.GetValue(inconsistent) ? MomentFallback.Always
+                : MomentFallback.WithoutTransactions;
             return await Interruptible.RunAsync(signal => RepeatAsync(
-                parsed, pause, () => ClusterAsync(parsed, Source(), parsed.GetValue(together), store, signal), signal));
+                parsed, pause, () => ClusterAsync(parsed, Source(), fallback, store, signal), signal));
 
             RpcBackupSource Source()
             {
@@ -193,16 +207,17 @@ internal static class BackupCommand
     }
 
     private static async Task ClusterAsync(
-        ParseResult parsed, RpcBackupSource source, bool isTogether, IBackupStore store, CancellationToken stop)
+        ParseResult parsed, RpcBackupSource source, MomentFallback fallback, IBackupStore store, CancellationToken stop)
     {
         try
         {
             string id = await BackupShelf.NextIdAsync(store, stop);
             bool suggestsIncrements = !source.IsFull && !source.StartsIncrements
                 && !(await BackupShelf.ListAsync(store, stop)).Any(static one => one.IsComplete);
-            await WriteAsync(parsed, suggestsIncrements, progress => isTogether
-                ? MomentSource.WriteAsync(source, store, id, BackupManifest.Manual, progress, stop)
-                : MomentSource.WriteOrFallBackAsync(source, store, id, BackupManifest.Manual, progress, stop));
+            await WriteAsync(
+                parsed, suggestsIncrements,
+                progress => MomentSource.WriteAsync(
+                    source, store, id, BackupManifest.Manual, fallback, progress, stop));
         }
         catch (MomentUnsupportedException e)
         {
@@ -212,10 +227,13 @@ internal static class BackupCommand
         }
         catch (BackupInterruptedException e)
         {
+            string lastResort = fallback == MomentFallback.Always || e.IsFinal
+                ? ""
+                : " With --all, --allow-inconsistent accepts a backup that may have only a part of a transaction.";
             throw new CliException(
                 ExitCode.CannotConnect,
                 $"{e.Message}. No backup was written. Give several members as --endpoints. If 'quorate cluster "
-                + "status' shows a keyspace without a quorum, --exclude leaves it out.", e);
+                + $"status' shows a keyspace without a quorum, --exclude leaves it out.{lastResort}", e);
         }
     }
 

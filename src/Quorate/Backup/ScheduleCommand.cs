@@ -32,7 +32,11 @@ internal static class ScheduleCommand
             "Show the schedule, the last good backup and the last failure. Exit code 3 if there is no schedule, and "
             + "10 if the last attempt failed, a backup is overdue, or the last one is not as of one moment.",
             ShowAsync),
-        Subcommand("run", "Take a scheduled backup now, and wait for it. Exit code 1 if it fails.", RunAsync),
+        Subcommand(
+            "run",
+            "Take a scheduled backup now, and wait for it. Exit code 1 if it fails, and 10 if it is not as of one "
+            + "moment.",
+            RunAsync),
         Subcommand(
             "delete", "Delete the schedule. A running backup is cancelled, and existing backups stay.", ClearAsync),
     };
@@ -170,7 +174,7 @@ internal static class ScheduleCommand
         cluster.Print(
             schedule,
             [.. Warning(schedule), $"Backup {done.Id} is complete: {done.Bytes} bytes in {schedule.Location}."]);
-        return ExitCode.Ok;
+        return schedule.Inconsistency.Length > 0 ? ExitCode.Unhealthy : ExitCode.Ok;
 
         static string Progress(ScheduledBackup backup) => $"Member {backup.Member} is taking backup {backup.Id}.";
     }

@@ -77,20 +77,24 @@ public sealed class ConsistentBackupTests
         await cluster.RunAsync(Schedule);
         string[] refused =
         [
-            $"backup --together --to {cluster.PathOf("strict")}",
+            $"backup --all --to {cluster.PathOf("strict")}",
             $"backup --keyspace bank --to {cluster.PathOf("one")}",
             $"snapshot save {cluster.PathOf("snapshot")} --keyspace bank",
         ];
-        Task<string> manual = cluster.RunAsync($"backup --all --to {place}");
+        Task<string> manual = cluster.RunAsync($"backup --all --allow-inconsistent --to {place}");
         (int Code, string Output)[] refusals = await Task.WhenAll(refused.Select(cluster.TryRunAsync));
         Assert.All(refusals, static one => Assert.Contains("does not end", one.Output, StringComparison.Ordinal));
         Assert.Equal([4, 1, 1], refusals.Select(static one => one.Code));
         AssertWarns(await manual);
         await cluster.AwaitMetricAsync("a", "quorate_backup_last_success_inconsistent 1");
         await cluster.AwaitMetricAsync("a", "quorate_backup_inconsistent_total 2");
-        (int status, string shown) = await cluster.TryRunAsync("backup schedule show");
-        Assert.Equal(10, status);
-        AssertWarns(shown);
+        foreach (string command in (string[])["show", "run"])
+        {
+            (int status, string shown) = await cluster.TryRunAsync($"backup schedule {command}");
+            Assert.Equal(10, status);
+            AssertWarns(shown);
+        }
+
         AssertWarns(await RunOfflineAsync($"backup list {shelf}"));
         AssertWarns(await RunOfflineAsync($"backup verify {place}"));
         AssertWarns(await cluster.RunAsync($"restore {place} --keyspace bank --as again"));
