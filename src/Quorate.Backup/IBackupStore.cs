@@ -6,6 +6,9 @@ namespace Quorate.Backup;
 /// <param name="Modified">When it was last written, by the clock of the store.</param>
 internal readonly record struct StoredFile(string Name, long Bytes, DateTime Modified);
 
+/// <summary>The storage as a whole is unavailable for now, which says nothing about the file in question.</summary>
+internal sealed class StorageOutageException(string message, Exception? inner = null) : IOException(message, inner);
+
 /// <summary>
 /// A place that holds backups, such as a directory or a bucket. File names are relative and use '/'. Every failure is
 /// an <see cref="IOException"/> with a message for the operator.

@@ -108,6 +108,10 @@ internal static class BackupShelf
         return BackupManifest.Decode(content.ToArray(), path) with { Id = id, Key = (file as BackupReader)?.Key };
     }
 
+    /// <summary>True if a read has failed because of its file, which may be damaged, archived or forbidden.</summary>
+    public static bool IsUnreadable(Exception e) =>
+        e is (IOException and not StorageOutageException) or UnauthorizedAccessException;
+
     /// <summary>Opens a file that a backup must have.</summary>
     /// <exception cref="CorruptFileException">The file is missing.</exception>
     public static async Task<Stream> OpenAsync(IBackupStore store, string name, CancellationToken stop)
@@ -153,7 +157,7 @@ internal static class BackupShelf
             {
                 throw BackupKeys.Forgotten(store.Place, key);
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            catch (Exception e) when (IsUnreadable(e))
             {
                 // A damaged or archived backup must not prevent a new one, so the backup before it decides.
             }

@@ -22,7 +22,7 @@ internal static class IncrementalMark
             await using Stream file = await store.OpenAsync(Name, stop);
             return true;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (BackupShelf.IsUnreadable(e))
         {
             return false;
         }

@@ -57,7 +57,7 @@ internal sealed class EarlierBackups(IBackupStore store, ulong cluster)
             {
                 Add(await BackupShelf.ReadAsync(store, id, stop));
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            catch (Exception e) when (BackupShelf.IsUnreadable(e))
             {
                 // A backup that is damaged, archived or has another key must not prevent a new one.
             }

@@ -50,8 +50,8 @@ internal static class BackupCommand
         };
         var every = new Option<string?>("--every")
         {
-            Description = "Keep running, and take a backup at this interval, such as 10m or 1h. Default: take one "
-                + "backup.",
+            Description = "Keep running, and take a backup at this interval, such as 10m or 1h. An outage of the "
+                + "cluster or the storage does not end the command. Default: take one backup.",
             HelpName = "duration",
         };
         var exclude = new Option<string[]>("--exclude")
@@ -115,11 +115,12 @@ internal static class BackupCommand
 
             BackupKeys keys = keyOptions.Read(parsed, Places.IsRemote(place) ? null : place);
             bool allowsUnencrypted = parsed.GetValue(unencrypted);
+            TextWriter error = parsed.InvocationConfiguration.Error;
             if (!isCluster)
             {
                 await DemandOneKeyspaceAsync(parsed, place, logins, stop);
-                return (int)await RepeatAsync(
-                    parsed, pause, () => KeyspaceAsync(parsed, endpoints, place, keys, allowsUnencrypted, stop), stop);
+                return (int)await BackupLoop.RunAsync(
+                    pause, error, () => KeyspaceAsync(parsed, endpoints, place, keys, allowsUnencrypted, stop), stop);
             }
 
             if (endpoints.NamesKeyspace(parsed))
@@ -136,8 +137,8 @@ internal static class BackupCommand
             MomentFallback fallback = parsed.GetValue(together) ? MomentFallback.Never
                 : parsed.GetValue(inconsistent) ? MomentFallback.Always
                 : MomentFallback.WithoutTransactions;
-            return await Interruptible.RunAsync(signal => RepeatAsync(
-                parsed, pause, () => ClusterAsync(parsed, Source(), fallback, store, signal), signal));
+            return await Interruptible.RunAsync(signal => BackupLoop.RunAsync(
+                pause, error, () => ClusterAsync(parsed, Source(), fallback, store, signal), signal));
 
             RpcBackupSource Source()
             {
@@ -154,38 +155,6 @@ internal static class BackupCommand
             }
         });
         return verb;
-    }
-
-    private static async Task<ExitCode> RepeatAsync(
-        ParseResult parsed, TimeSpan? pause, Func<Task> backUp, CancellationToken stop)
-    {
-        if (pause is not { } wait)
-        {
-            await backUp();
-            return ExitCode.Ok;
-        }
-
-        for (bool isFirst = true; !stop.IsCancellationRequested; isFirst = false)
-        {
-            try
-            {
-                await backUp();
-            }
-            catch (CliException e)
-                when (e.Code is ExitCode.CannotConnect or ExitCode.Failed || (e.Code == ExitCode.Usage && !isFirst))
-            {
-                // The cluster may be down for a while, or its certificate files may be being replaced.
-                parsed.InvocationConfiguration.Error.WriteLine(e.Message);
-            }
-            catch (OperationCanceledException)
-            {
-                break;
-            }
-
-            await Task.Delay(wait, stop).ContinueWith(static _ => { }, TaskScheduler.Default);
-        }
-
-        return ExitCode.Ok;
     }
 
     // Each run has a new client, because certificates are renewed while the command runs.

@@ -140,8 +140,9 @@ internal sealed class S3Bucket(AmazonS3Client client, string name) : IDisposable
             _ => $"{Server} does not respond like an S3 server. Check AWS_ENDPOINT_URL",
         };
         string message = $"Cannot {action}: {reason}.";
-        return e is AmazonServiceException { ErrorCode: "NoSuchKey" }
-            ? new FileNotFoundException(message, e)
+        return e is AmazonServiceException { ErrorCode: "NoSuchKey" } ? new FileNotFoundException(message, e)
+            : IsTransient(e) && e is not AmazonServiceException { StatusCode: HttpStatusCode.InternalServerError }
+                ? new StorageOutageException(message, e)
             : new IOException(message, e);
     }
 
