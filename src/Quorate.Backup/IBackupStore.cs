@@ -46,6 +46,9 @@ internal interface IBackupStore : IDisposable
     /// <param name="stop">Cancels the write.</param>
     Task WriteAsync(string name, Func<Stream, Task> write, CancellationToken stop);
 
+    /// <summary>Returns a text that two names have in common only if they lead to the same file.</summary>
+    string IdentityOf(string name) => name;
+
     /// <summary>True if the folder of a backup can have hard links to the files of another.</summary>
     bool CanLink(string id) => false;
 

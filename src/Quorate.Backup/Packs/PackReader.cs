@@ -16,6 +16,16 @@ internal sealed class PackReader(IBackupStore store, string folder, MasterKey? k
     private readonly Dictionary<ulong, Position> _open = [];
     private readonly HashSet<int> _verified = [];
 
+    /// <summary>Opens one file of a pack, which must have this key.</summary>
+    public static async Task<FrameReader> OpenAsync(
+        IBackupStore store, string folder, string name, MasterKey? key, CancellationToken stop)
+    {
+        FrameReader file = await FrameReader.OpenAsync(store, $"{folder}/{name}", label: name, sha256: null, stop);
+        if (file.Key?.Id == key?.Id) { return file; }
+        file.Dispose();
+        throw file.Damaged("it is not encrypted with the key of its backup");
+    }
+
     /// <summary>Verifies the checksums of one file of a pack.</summary>
     public static async Task VerifyAsync(
         IBackupStore store, string folder, string name, MasterKey? key, CancellationToken stop)
@@ -54,15 +64,6 @@ internal sealed class PackReader(IBackupStore store, string folder, MasterKey? k
     public void Dispose()
     {
         foreach (Position at in _open.Values) { at.File.Dispose(); }
-    }
-
-    private static async Task<FrameReader> OpenAsync(
-        IBackupStore store, string folder, string name, MasterKey? key, CancellationToken stop)
-    {
-        FrameReader file = await FrameReader.OpenAsync(store, $"{folder}/{name}", label: name, sha256: null, stop);
-        if (file.Key?.Id == key?.Id) { return file; }
-        file.Dispose();
-        throw file.Damaged("it is not encrypted with the key of its backup");
     }
 
     private (ReadOnlyMemory<byte> Bytes, int Count) Take(Position at, int max)

@@ -1,6 +1,5 @@
 using System.Text;
 using Quorate.Core;
-using Quorate.Node.Encryption;
 
 namespace Quorate.Backup;
 
@@ -48,13 +47,6 @@ internal sealed record PackedKeyspace(IBackupStore Store, string Id, string Name
         var store = new EncryptedBackupStore(
             new DirectoryBackupStore((folder.Parent ?? folder).FullName), keys ?? BackupKeys.None);
         return PackedDump.Open(store, folder.Name, name, sha256: null, static _ => { }, CancellationToken.None);
-    }
-
-    /// <summary>Verifies the files of fingerprints, which only later backups need.</summary>
-    /// <exception cref="CorruptFileException">A file is damaged or missing.</exception>
-    public async Task VerifyHashesAsync(MasterKey? key, CancellationToken stop)
-    {
-        foreach (Pack pack in List.Packs) { await PackReader.VerifyAsync(Store, Folder, pack.HashFile, key, stop); }
     }
 
     private static bool IsMap(string path, BackupKeys keys)

@@ -97,6 +97,9 @@ internal sealed class DirectoryBackupStore(string path) : IBackupStore
     }
 
     /// <inheritdoc/>
+    public string IdentityOf(string name) => FileName.IdOf(Path.Combine(path, name))?.ToString() ?? name;
+
+    /// <inheritdoc/>
     public bool CanLink(string id)
     {
         var files = new RealFileSystem(path);

@@ -31,6 +31,9 @@ internal sealed class EncryptedBackupStore(IBackupStore store, BackupKeys keys) 
         store.ListAsync(folder, stop);
 
     /// <inheritdoc/>
+    public string IdentityOf(string name) => store.IdentityOf(name);
+
+    /// <inheritdoc/>
     public bool CanLink(string id) => store.CanLink(id);
 
     /// <inheritdoc/>

@@ -58,7 +58,8 @@ internal sealed partial class FileName
         + "stops, because its next start would not find what it writes. Put the original files back, replace the "
         + "member, or restore a backup");
 
-    private static unsafe (ulong Device, ulong Inode)? IdOf(string path)
+    /// <summary>Identifies the file at a path. Returns null if it is missing, or if the platform cannot tell.</summary>
+    public static unsafe (ulong Device, ulong Inode)? IdOf(string path)
     {
         ulong* fields = stackalloc ulong[32];
         return StatCall != 0 && Stat(StatCall, CurrentDirectory, path, 0, InodeOnly, fields) == 0 ? IdIn(fields) : null;

@@ -16,6 +16,9 @@ internal sealed class SimBackupStore : IBackupStore
     /// <summary>Runs before each request.</summary>
     public Action? BeforeRequest { get; set; }
 
+    /// <summary>Gets the name of each file that is opened.</summary>
+    public Action<string>? Opened { get; set; }
+
     /// <summary>The length of all files that were ever written.</summary>
     public long WrittenBytes { get; private set; }
 
@@ -45,6 +48,7 @@ internal sealed class SimBackupStore : IBackupStore
     public Task<Stream> OpenAsync(string name, CancellationToken stop)
     {
         BeforeRequest?.Invoke();
+        Opened?.Invoke(name);
         return Files.TryGetValue(name, out var file)
             ? Task.FromResult<Stream>(new MemoryStream(file.Content))
             : throw new FileNotFoundException(name);

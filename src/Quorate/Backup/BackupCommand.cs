@@ -318,8 +318,8 @@ internal static class BackupCommand
         var keyOptions = new BackupKeyOptions();
         var verb = new Verb(
             "verify",
-            "Read every backup in full and verify its checksums. Exit code 3 if the place has no complete backup or "
-            + "a backup's key is missing, 12 if a file is damaged or missing.",
+            "Read all files of the backups and verify their checksums. Exit code 3 if the place has no complete backup "
+            + "or a backup's key is missing, 12 if a file is damaged or missing.",
             "quorate backup verify ./backups")
         {
             path, only, keyOptions,

@@ -118,6 +118,7 @@ internal static class ClusterBackupListing
     {
         using var progress = new ProgressLine(error);
         var pool = new ChunkPool(store);
+        var packs = new PackVerifier(store, pool, DoorTable.Kinds.Catalog);
         (bool isGood, bool lacksKey, bool hasSkipped, bool hasVerified) = (true, false, false, false);
         foreach (StoredBackup stored in backups)
         {
@@ -125,8 +126,9 @@ internal static class ClusterBackupListing
             List<string> damage;
             try
             {
-                (backup, damage) =
-                    stored.IsComplete ? await FindDamageAsync(store, pool, stored.Id, progress, stop) : (null, []);
+                (backup, damage) = stored.IsComplete
+                    ? await FindDamageAsync(store, pool, packs, stored.Id, progress, stop)
+                    : (null, []);
             }
             catch (BackupKeyException e)
             {
@@ -201,7 +203,8 @@ internal static class ClusterBackupListing
     }
 
     private static async Task<(BackupManifest? Manifest, List<string> Damage)> FindDamageAsync(
-        IBackupStore store, ChunkPool pool, string id, ProgressLine progress, CancellationToken stop)
+        IBackupStore store, ChunkPool pool, PackVerifier packs, string id, ProgressLine progress,
+        CancellationToken stop)
     {
         ChosenBackup backup;
         try
@@ -219,12 +222,12 @@ internal static class ClusterBackupListing
         {
             try
             {
-                backup.Verify(keyspace, DoorTable.Kinds.Catalog, progress, stop);
-                if (keyspace.Rows is not null)
+                if (keyspace.Rows is null) { backup.Verify(keyspace, DoorTable.Kinds.Catalog, progress, stop); }
+                else
                 {
-                    PackedKeyspace packed =
-                        await PackedKeyspace.ReadAsync(store, id, keyspace.Settings.Name, sha256: null, stop);
-                    await packed.VerifyHashesAsync(backup.Manifest.Key, stop);
+                    string action = $"Verifying {keyspace.Settings.Name}";
+                    await packs.VerifyAsync(
+                        backup.Manifest, keyspace, bytes => progress.Show(action, bytes, keyspace.Bytes), stop);
                 }
 
                 if (keyspace.Chunks is null) { continue; }

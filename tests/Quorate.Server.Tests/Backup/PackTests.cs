@@ -163,6 +163,7 @@ public sealed class PackTests : IDisposable
             {
                 content[at] ^= 0x80;
                 Assert.Throws<CorruptFileException>(Verify);
+                await Assert.ThrowsAsync<CorruptFileException>(() => VerifyAsync(_bucket, backup));
             }
         }
 
@@ -173,12 +174,65 @@ public sealed class PackTests : IDisposable
         PackList list = await PackList.ReadAsync(_bucket, PackList.NameOf(backup.Id, Name), Stop);
         await other.WriteAsync("other", Name, list.Generation, earlier: null);
         Assert.Contains("not those", Assert.Throws<CorruptFileException>(Verify).Message, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<CorruptFileException>(() => VerifyAsync(_bucket, backup));
 
         void Verify()
         {
             using DumpFile file = PackedDump.Open(_bucket, backup.Id, Name, sha256: null, static _ => { }, Stop);
             file.ReadToEnd(catalog: null);
         }
+    }
+
+    [Fact]
+    public async Task A_verification_reads_each_shared_file_once_and_finds_damage_in_any()
+    {
+        using var shard = new BackedUpShard(rows: 100, valueBytes: 600);
+        var backups = new BackupManifest[6];
+        for (int i = 0; i < backups.Length; i++)
+        {
+            shard.Put(i, 600);
+            backups[i] = await BackUpAsync(shard, _bucket);
+        }
+
+        List<string> opened = [];
+        _bucket.Opened = opened.Add;
+        await VerifyAsync(_bucket, backups);
+        string[] files = [.. _bucket.Files.Keys.Where(static name => Path.GetExtension(name) != ".json")];
+        Assert.Equal(files, opened.Order(StringComparer.Ordinal));
+        foreach (string name in files)
+        {
+            _bucket.Files[name].Content[^12] ^= 1;
+            await Assert.ThrowsAsync<CorruptFileException>(() => VerifyAsync(_bucket, backups));
+            _bucket.Files[name].Content[^12] ^= 1;
+        }
+
+        // These rows are no records of etcd, which the header claims.
+        var strict = new PackVerifier(_bucket, new(_bucket), new(Catalog.KeyValue));
+        CorruptFileException malformed = await Assert.ThrowsAsync<CorruptFileException>(
+            () => strict.VerifyAsync(backups[0], backups[0].Keyspaces[0], static _ => { }, Stop));
+        Assert.Contains("is malformed", malformed.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_verification_tells_a_hard_link_from_a_damaged_copy_with_the_same_date()
+    {
+        using var shard = new BackedUpShard(rows: 100, valueBytes: 600);
+        using var store = new EncryptedBackupStore(new DirectoryBackupStore(_path), BackupKeys.None);
+        BackupManifest[] backups = [await BackUpAsync(shard, store), await BackUpAsync(shard, store)];
+        string[] links =
+        [
+            .. Directory.GetFiles(_path, "*.rows", SearchOption.AllDirectories).Order(StringComparer.Ordinal),
+        ];
+        if (OperatingSystem.IsLinux()) { Assert.Equal(store.IdentityOf(links[0]), store.IdentityOf(links[1])); }
+        await VerifyAsync(store, backups);
+
+        byte[] content = await File.ReadAllBytesAsync(links[1], Stop);
+        content[100] ^= 1;
+        File.Delete(links[1]);
+        await File.WriteAllBytesAsync(links[1], content, Stop);
+        File.SetLastWriteTimeUtc(links[1], File.GetLastWriteTimeUtc(links[0]));
+        await VerifyAsync(store, backups[0]);
+        await Assert.ThrowsAsync<CorruptFileException>(() => VerifyAsync(store, backups));
     }
 
     [Fact]
@@ -354,6 +408,15 @@ public sealed class PackTests : IDisposable
 
     private static async Task DeleteOldestAsync(IBackupStore store) =>
         await BackupShelf.DeleteAsync(store, (await BackupShelf.ListAsync(store, Stop))[0], Stop);
+
+    private static async Task VerifyAsync(IBackupStore store, params BackupManifest[] backups)
+    {
+        var verifier = new PackVerifier(store, new(store), catalog: null);
+        foreach (BackupManifest backup in backups)
+        {
+            await verifier.VerifyAsync(backup, backup.Keyspaces[0], static _ => { }, Stop);
+        }
+    }
 
     private static void AssertRestores(BackedUpShard shard, IBackupStore store, BackupManifest backup)
     {
