@@ -55,12 +55,11 @@ internal interface IBackupStore : IDisposable
     /// <summary>Adds durable hard links to a folder. It skips the files that cannot get one.</summary>
     void Link(IEnumerable<string> files, string folder) => throw new NotSupportedException();
 
-    /// <summary>Returns true if rules that act on the age of files now treat old files like a new one.</summary>
-    /// <param name="files">The old files, oldest first.</param>
+    /// <summary>False if a rule of the storage will expire, archive or unlock a file before a new one.</summary>
+    /// <param name="oldFile">The file.</param>
     /// <param name="newFile">A file that was just written.</param>
     /// <param name="stop">Cancels the requests.</param>
-    Task<bool> TryProlongAsync(IReadOnlyList<string> files, string newFile, CancellationToken stop) =>
-        Task.FromResult(true);
+    Task<bool> LastsAsLongAsync(string oldFile, string newFile, CancellationToken stop) => Task.FromResult(true);
 
     /// <summary>Deletes a file, if it exists.</summary>
     Task DeleteAsync(string name, CancellationToken stop);

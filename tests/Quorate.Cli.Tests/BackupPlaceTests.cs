@@ -27,6 +27,11 @@ public sealed class BackupPlaceTests
         Assert.DoesNotContain("--incremental", await cluster.RunAsync(backup), StringComparison.Ordinal);
         await cluster.RunAsync($"{backup} --incremental", $"{backup} --full", backup);
         Assert.Equal([true, true, false, true, false], HaveDumps(place));
+        DateTime written = DateTime.UtcNow.AddDays(-2);
+        Array.ForEach(
+            Directory.GetFiles(place, "*", SearchOption.AllDirectories),
+            file => File.SetLastWriteTimeUtc(file, written));
+        Assert.Contains($"as early as {written:yyyy-MM-dd}", await cluster.RunAsync(backup), StringComparison.Ordinal);
 
         // A copy that lacks the shared files is not listed as a backup.
         Assert.EndsWith(", incremental\n", (await RunOfflineAsync($"backup list {place}")).Output);

@@ -41,7 +41,12 @@ internal sealed record KeyspaceBackup(KeyspaceSettings Settings, int Shards, lon
 /// <summary>The chunks or the rows of a keyspace, which a backup shares with others.</summary>
 /// <param name="Bytes">Their total length.</param>
 /// <param name="CopiedBytes">The length of those that the place did not have yet.</param>
-internal sealed record BackupChunks(long Bytes, long CopiedBytes);
+internal sealed record BackupChunks(long Bytes, long CopiedBytes)
+{
+    /// <summary>The date of the oldest file that the backup has taken over, by the store's clock.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTime? SharedSince { get; init; }
+}
 
 /// <summary>Describes a complete backup of a cluster. DESIGN.md has the format.</summary>
 /// <param name="Format">The version of the format.</param>
@@ -98,6 +103,11 @@ internal sealed record BackupManifest(
     /// <summary>The part of <see cref="Bytes"/> that the place did not have yet.</summary>
     [JsonIgnore]
     public long CopiedBytes => Keyspaces.Sum(static keyspace => Math.Min(keyspace.Bytes, keyspace.CopiedBytes));
+
+    /// <summary>The date of the oldest file that the backup has taken over; null if none was recorded.</summary>
+    [JsonIgnore]
+    public DateTime? SharedSince =>
+        Keyspaces.SelectMany(static one => (BackupChunks?[])[one.Rows, one.Chunks]).Min(static one => one?.SharedSince);
 
     private static ReadOnlySpan<byte> BeforeHash => ",\n  \"sha256\": \""u8;
 

@@ -2,7 +2,7 @@ namespace Quorate.Backup;
 
 /// <summary>
 /// Chooses the packs that a backup no longer refers to, although it needs some of their rows. It copies those rows
-/// again. This bounds the open files and the dead rows of a restore, without any periodic full backup.
+/// again. This bounds the open files and the dead rows of a restore.
 /// </summary>
 internal static class PackRetirement
 {

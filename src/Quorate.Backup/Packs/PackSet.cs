@@ -13,6 +13,10 @@ internal sealed class PackSet(IBackupStore store, string id, string keyspace, ul
     private const long MaxPackBytes = 12 * 1024 * 1024; // With its last segment, a pack still takes one request.
     private const long VerifiedBytes = 32 * 1024 * 1024;
 
+    // Rules that act on the age of files reach a backup at most this much too early. It also bounds how long new
+    // backups have the bytes of a deleted row.
+    private static readonly TimeSpan MaxSharedAge = TimeSpan.FromDays(7);
+
     private readonly Dictionary<int, Pack> _packs = [];
     private readonly Dictionary<int, long> _used = [];
     private readonly FrameWriter _rows = new();
@@ -38,6 +42,9 @@ internal sealed class PackSet(IBackupStore store, string id, string keyspace, ul
     /// <summary>True if no pack was taken over, because the store would not keep it as long as this backup.</summary>
     public bool OutlivesPacks { get; private set; }
 
+    /// <summary>The date of the oldest pack that was taken over and used; null if there is none.</summary>
+    public DateTime? SharedSince { get; private set; }
+
     /// <summary>Returns a pack that the backup may use, or null.</summary>
     public Pack? Find(int number) => _packs.GetValueOrDefault(number);
 
@@ -51,17 +58,20 @@ internal sealed class PackSet(IBackupStore store, string id, string keyspace, ul
             _earlierBytes = before.Packs.Sum(static pack => pack.LiveBytes);
         }
 
-        await _list.WriteAsync(store, PackList.NameOf(id, keyspace), stop);
+        string list = PackList.NameOf(id, keyspace);
+        await _list.WriteAsync(store, list, stop);
         if (earlier is null || _list.Packs.IsEmpty || (_list.IsPooled && !earlier.List.IsPooled)) { return; }
         HashSet<string> condemned = _list.IsPooled ? await ChunkPruning.ReadCondemnedAsync(store, stop) : [];
         if (!_list.IsPooled) { store.Link(_list.Packs.SelectMany(pack => NamesOf(pack, earlier.Folder)), Folder); }
         Dictionary<string, StoredFile> files = await ListAsync(stop);
+        DateTime now = (await store.ListAsync(id, stop).FirstOrDefaultAsync(file => file.Name == list, stop)).Modified;
 
         // The turn goes from new packs to old ones, so that it ends however many are added.
         (int turn, long budget) = (_list.Verified, store.ChecksItsFiles ? 0 : VerifiedBytes);
         foreach (Pack pack in _list.Packs.Reverse().OrderBy(pack => pack.Number >= turn))
         {
             if (NamesOf(pack, Folder).Any(condemned.Contains)) { continue; }
+            if (now - DateOf(pack, files) > MaxSharedAge) { continue; }
             bool isDue = budget > 0;
             if (isDue) { (_list, budget) = (_list with { Verified = pack.Number }, budget - pack.Bytes); }
             if (StampOf(pack, files) is { } stamp
@@ -72,7 +82,9 @@ internal sealed class PackSet(IBackupStore store, string id, string keyspace, ul
             else { HasFoundDamage = true; }
         }
 
-        if (_packs.Count > 0) { await ProlongAsync(stop); }
+        if (_packs.Count == 0) { return; }
+        OutlivesPacks = !await store.LastsAsLongAsync($"{Folder}/{_packs[_packs.Keys.Min()].RowFile}", list, stop);
+        if (OutlivesPacks) { _packs.Clear(); }
     }
 
     /// <summary>Adds a row to the current pack.</summary>
@@ -117,6 +129,7 @@ internal sealed class PackSet(IBackupStore store, string id, string keyspace, ul
         Dictionary<string, StoredFile> files = await ListAsync(stop);
         _list = _list with { Packs = [.. _used.Keys.Order().Select(number => Describe(_packs[number]))] };
         await _list.WriteAsync(store, PackList.NameOf(id, keyspace), stop);
+        SharedSince = _list.Packs.Where(pack => pack.Generation != generation).Min(pack => DateOf(pack, files));
         if (_list.IsPooled) { return; }
         foreach (string unused in files.Keys.Except(_list.Packs.SelectMany(pack => NamesOf(pack, Folder))))
         {
@@ -136,26 +149,16 @@ internal sealed class PackSet(IBackupStore store, string id, string keyspace, ul
     private static IEnumerable<string> NamesOf(Pack pack, string folder) =>
         pack.Files.Select(file => $"{folder}/{file}");
 
-    private async Task ProlongAsync(CancellationToken stop)
-    {
-        Pack[] packs = [.. _packs.Values.OrderBy(static pack => pack.Number)];
-        OutlivesPacks = !await store.TryProlongAsync(
-            [.. packs.SelectMany(pack => NamesOf(pack, Folder))], PackList.NameOf(id, keyspace), stop);
-        if (OutlivesPacks) { _packs.Clear(); }
-        else if (store.IsDirectory)
-        {
-            // The files may have new dates now.
-            Dictionary<string, StoredFile> files = await ListAsync(stop);
-            foreach (Pack pack in packs) { _packs[pack.Number] = pack with { Stamp = StampOf(pack, files) ?? 0 }; }
-        }
-    }
-
     private async Task<Dictionary<string, StoredFile>> ListAsync(CancellationToken stop)
     {
         Dictionary<string, StoredFile> files = [];
         await foreach (StoredFile file in store.ListAsync(Folder, stop)) { files[file.Name] = file; }
         return files;
     }
+
+    // Null if its files are missing.
+    private DateTime? DateOf(Pack pack, Dictionary<string, StoredFile> files) =>
+        NamesOf(pack, Folder).Where(files.ContainsKey).Min(name => (DateTime?)files[name].Modified);
 
     // Null if a file is missing.
     private ulong? StampOf(Pack pack, Dictionary<string, StoredFile> files)

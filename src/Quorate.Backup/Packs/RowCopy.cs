@@ -71,7 +71,7 @@ internal sealed class RowCopy(IRowSource source, IBackupStore store, Cancellatio
         (HasFoundDamage, OutlivesPacks) = (packs.HasFoundDamage, packs.OutlivesPacks);
         Begin(CompareStep.End);
         for (int shard = 0; shard < Headers.Count; shard++) { await AskAsync(shard); }
-        return (written!, new(packs.Bytes, packs.CopiedBytes));
+        return (written!, new(packs.Bytes, packs.CopiedBytes) { SharedSince = packs.SharedSince });
 
         async Task WriteMapAsync(Stream file)
         {

@@ -17,10 +17,13 @@ internal sealed class ChunkPool(IBackupStore store)
     private const long SampledBytes = 32 * 1024 * 1024;
 
     private readonly HashSet<UInt128> _verified = [];
-    private Dictionary<UInt128, ulong>? _writers;
+    private Dictionary<UInt128, Copy>? _copies;
 
     /// <summary>When the last backup ended, by the store's clock. Of older files, only a sample is verified.</summary>
     public DateTime? LastBackup { get; init; }
+
+    /// <summary>The oldest file that <see cref="FillAsync"/> has taken over; null if there is none.</summary>
+    public StoredFile? OldestShared { get; private set; }
 
     /// <summary>Copies the chunks of a stored <see cref="ChunkList"/> that the pool lacks or has damaged.</summary>
     /// <param name="list">The name of the list, which protects its chunks from every later pruning.</param>
@@ -31,9 +34,8 @@ internal sealed class ChunkPool(IBackupStore store)
         string list, IChunkSource source, Action<long> report, CancellationToken stop)
     {
         DateTime recent = LastBackup ?? (store.ChecksItsFiles ? DateTime.MaxValue : DateTime.MinValue);
-        HashSet<UInt128> modified = [];
         long pooled = 1;
-        Dictionary<UInt128, ulong> present = await ListAsync(withCondemned: false, Note, stop);
+        Dictionary<UInt128, Copy> present = await ListAsync(withCondemned: false, bytes => pooled += bytes, stop);
         long sampled = store.ChecksItsFiles ? SampledChunks : SampledBytes * present.Count / pooled;
         ulong writer = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
         (long bytes, long copied) = (0, 0);
@@ -43,13 +45,19 @@ internal sealed class ChunkPool(IBackupStore store)
             await foreach ((ExternalChunk chunk, UInt128 key) in ChunkList.ReadAsync(store, list, stop))
             {
                 var file = new PooledFile(key, writer);
-                bool isChecked = modified.Contains(key) || RandomNumberGenerator.GetInt32(present.Count + 1) <= sampled;
-                if (!present.TryGetValue(file.Key, out ulong earlier)
-                    || (isChecked && !await KeepIfIntactAsync(new(file.Key, earlier), chunk, stop)))
+                bool isPresent = present.TryGetValue(key, out Copy earlier);
+                var shared = new PooledFile(key, earlier.Writer);
+                bool isChecked =
+                    earlier.Modified >= recent || RandomNumberGenerator.GetInt32(present.Count + 1) <= sampled;
+                if (!isPresent || (isChecked && !await KeepIfIntactAsync(shared, chunk, stop)))
                 {
                     if (writes.Count == WritesAtOnce) { await writes.Dequeue(); }
                     writes.Enqueue(WriteAsync(file, chunk, await source.ReadAsync(chunk, stop), stop));
                     copied += chunk.Length;
+                }
+                else if (OldestShared is not { } oldest || earlier.Modified < oldest.Modified)
+                {
+                    OldestShared = new(shared.Name, chunk.Length, earlier.Modified);
                 }
 
                 report(bytes += chunk.Length);
@@ -62,12 +70,6 @@ internal sealed class ChunkPool(IBackupStore store)
         {
             await Task.WhenAll(writes).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-
-        void Note(UInt128 key, StoredFile file)
-        {
-            pooled += file.Bytes;
-            if (file.Modified >= recent) { modified.Add(key); }
-        }
     }
 
     /// <summary>Reads a chunk into a buffer of its length, and verifies it.</summary>
@@ -78,16 +80,16 @@ internal sealed class ChunkPool(IBackupStore store)
     /// <exception cref="CorruptFileException">The chunk is damaged or missing.</exception>
     public async Task ReadAsync(ExternalChunk chunk, MasterKey? backupKey, Memory<byte> bytes, CancellationToken stop)
     {
-        _writers ??= await ListAsync(withCondemned: true, note: null, stop);
+        _copies ??= await ListAsync(withCondemned: true, countBytes: null, stop);
         UInt128 key = PooledFile.KeyOf(chunk, backupKey);
-        if (!_writers.TryGetValue(key, out ulong writer))
+        if (!_copies.TryGetValue(key, out Copy copy))
         {
             throw new CorruptFileException(
                 BackupShelf.PathOf(store, Folder), 0,
                 $"the chunk {key:x32} is missing; a backup needs this folder beside its own");
         }
 
-        await ReadFileAsync(new PooledFile(key, writer).Name, chunk, backupKey, bytes, stop);
+        await ReadFileAsync(new PooledFile(key, copy.Writer).Name, chunk, backupKey, bytes, stop);
     }
 
     /// <summary>Verifies a chunk, unless this object has done so for another backup.</summary>
@@ -140,20 +142,21 @@ internal sealed class ChunkPool(IBackupStore store)
     }
 
     // The notices come first: a pruning whose notice is gone has finished, so the listing lacks what it deleted.
-    private async Task<Dictionary<UInt128, ulong>> ListAsync(
-        bool withCondemned, Action<UInt128, StoredFile>? note, CancellationToken stop)
+    private async Task<Dictionary<UInt128, Copy>> ListAsync(
+        bool withCondemned, Action<long>? countBytes, CancellationToken stop)
     {
         HashSet<string> condemned = await ChunkPruning.ReadCondemnedAsync(store, stop);
-        Dictionary<UInt128, ulong> writers = [];
+        Dictionary<UInt128, Copy> copies = [];
         await foreach (StoredFile stored in store.ListAsync(Folder, stop))
         {
             if (PooledFile.Parse(stored.Name) is not { } file) { continue; }
-            note?.Invoke(file.Key, stored);
-            if (!condemned.Contains(stored.Name)) { writers[file.Key] = file.Writer; }
-            else if (withCondemned) { writers.TryAdd(file.Key, file.Writer); }
+            countBytes?.Invoke(stored.Bytes);
+            var copy = new Copy(file.Writer, stored.Modified);
+            if (!condemned.Contains(stored.Name)) { copies[file.Key] = copy; }
+            else if (withCondemned) { copies.TryAdd(file.Key, copy); }
         }
 
-        return writers;
+        return copies;
     }
 
     // The bytes are copied before the first wait, because the source reuses its buffer.
@@ -175,4 +178,6 @@ internal sealed class ChunkPool(IBackupStore store)
             await to.WriteAsync(SHA256.HashData(bytes.Span), stop);
         }
     }
+
+    private readonly record struct Copy(ulong Writer, DateTime Modified);
 }

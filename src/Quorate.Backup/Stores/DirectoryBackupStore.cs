@@ -9,9 +9,6 @@ internal sealed class DirectoryBackupStore(string path) : IBackupStore
     /// <summary>Ends the name of a file while it is being written.</summary>
     public const string PartSuffix = ".part";
 
-    // Tools that mirror a directory read a file again when its date changes, so that should happen seldom.
-    private static readonly TimeSpan MaxSharedAge = TimeSpan.FromHours(1);
-
     /// <inheritdoc/>
     public string Place => path;
 
@@ -119,26 +116,6 @@ internal sealed class DirectoryBackupStore(string path) : IBackupStore
         disk.CreateDirectory(folder);
         foreach (string file in files) { _ = TryLink(disk, file, $"{folder}/{Path.GetFileName(file)}"); }
         SyncUpFrom(disk, folder);
-    }
-
-    /// <inheritdoc/>
-    /// <remarks>A new link has the date of its file, so a script that deletes old files would delete it.</remarks>
-    public Task<bool> TryProlongAsync(IReadOnlyList<string> files, string newFile, CancellationToken stop)
-    {
-        try
-        {
-            DateTime now = File.GetLastWriteTimeUtc(Path.Combine(path, newFile));
-            foreach (string file in files.Select(name => Path.Combine(path, name)))
-            {
-                if (now - File.GetLastWriteTimeUtc(file) > MaxSharedAge) { File.SetLastWriteTimeUtc(file, now); }
-            }
-
-            return Task.FromResult(true);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return Task.FromResult(false);
-        }
     }
 
     /// <inheritdoc/>

@@ -64,8 +64,8 @@ internal sealed class EncryptedBackupStore(IBackupStore store, BackupKeys keys) 
         stop);
 
     /// <inheritdoc/>
-    public Task<bool> TryProlongAsync(IReadOnlyList<string> files, string newFile, CancellationToken stop) =>
-        store.TryProlongAsync(files, newFile, stop);
+    public Task<bool> LastsAsLongAsync(string oldFile, string newFile, CancellationToken stop) =>
+        store.LastsAsLongAsync(oldFile, newFile, stop);
 
     /// <inheritdoc/>
     public Task DeleteAsync(string name, CancellationToken stop) => store.DeleteAsync(name, stop);

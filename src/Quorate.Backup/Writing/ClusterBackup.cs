@@ -241,7 +241,7 @@ internal sealed class ClusterBackup
             }
             catch (Exception e) when (e is InvalidDataException or NotSupportedException)
             {
-                _notes.Add($"Keyspace {keyspace.Name} was copied in full, because {e.Message.TrimEnd('.')}.");
+                _notes.Add($"All rows of keyspace {keyspace.Name} were copied, because {e.Message.TrimEnd('.')}.");
                 if (!isFirst || e is NotSupportedException) { break; }
             }
         }
@@ -268,8 +268,8 @@ internal sealed class ClusterBackup
         if (copy.OutlivesPacks)
         {
             _notes.Add(
-                $"Keyspace {name} was copied in full, because the storage may expire, archive or unlock its shared "
-                + "files before this backup.");
+                $"The rows of keyspace {name} were copied again, because a lifecycle rule or object lock would expire, "
+                + "archive or unlock their shared files before this backup.");
         }
 
         if (copy.Chunks.Count > 0)
@@ -297,7 +297,15 @@ internal sealed class ClusterBackup
 
         var pool = new ChunkPool(_store) { LastBackup = await _earlier!.FindEndAsync(keyspace.Settings.Name, stop) };
         BackupChunks chunks = await pool.FillAsync(list, source, bytes => report(keyspace.Bytes + bytes), stop);
-        return keyspace with { Chunks = chunks };
+        if (pool.OldestShared is { } oldest && !await _store.LastsAsLongAsync(oldest.Name, list, stop))
+        {
+            _notes.Add(
+                $"Keyspace {keyspace.Settings.Name} needs old objects in the folder {ChunkPool.Folder}, which a "
+                + "lifecycle rule or object lock will expire, archive or unlock before this backup. Exempt that folder "
+                + "from lifecycle rules, or start a new place.");
+        }
+
+        return keyspace with { Chunks = chunks with { SharedSince = pool.OldestShared?.Modified } };
     }
 
     // The name is noted first, because a write whose response was lost may have succeeded.

@@ -65,8 +65,8 @@ internal sealed class SimBackupStore : IBackupStore
     }
 
     /// <inheritdoc/>
-    public Task<bool> TryProlongAsync(IReadOnlyList<string> files, string newFile, CancellationToken stop) =>
-        Task.FromResult(!Expiring.Contains(files[0]));
+    public Task<bool> LastsAsLongAsync(string oldFile, string newFile, CancellationToken stop) =>
+        Task.FromResult(!Expiring.Contains(oldFile));
 
     /// <inheritdoc/>
     public Task DeleteAsync(string name, CancellationToken stop)

@@ -36,6 +36,14 @@ internal static class ClusterBackupListing
             output.WriteLine($"Copied {Table.Size(backup.CopiedBytes)}. Earlier backups had the rest.");
         }
 
+        if (backup.SharedSince is { } since && since.Date < backup.Started.Date)
+        {
+            output.WriteLine(string.Create(
+                CultureInfo.InvariantCulture,
+                $"Note: This backup needs shared files from as early as {since:yyyy-MM-dd}. Lifecycle rules and tools "
+                + $"that delete or archive files by age count from that day."));
+        }
+
         if (suggestsIncrements && !backup.AllowsPacks)
         {
             output.WriteLine("Backups in this place are full. To copy only what has changed, add --incremental.");
@@ -264,6 +272,7 @@ internal static class ClusterBackupListing
         ["finished"] = backup.Finished.ToString("u", CultureInfo.InvariantCulture),
         ["bytes"] = backup.Bytes,
         ["copiedBytes"] = backup.CopiedBytes,
+        ["sharedSince"] = backup.SharedSince?.ToString("u", CultureInfo.InvariantCulture),
         ["notes"] = new JsonArray([.. backup.Notes.Select(static note => (JsonNode)note)]),
         ["keyspaces"] = new JsonArray([.. backup.Keyspaces.Select(static keyspace => new JsonObject
         {

@@ -83,7 +83,8 @@ public sealed class ObjectBackupTests
         await cluster.RunAsync($"backup --all --to {place}");
         using ChosenBackup? second = await ChosenBackup.OpenAsync(
             Places.Open(place, BackupKeys.None), id: null, asOf: null, Stop);
-        Assert.Equal(new(400_000, 300_000), second!.Find("s3").Chunks);
+        Assert.Equal(new(400_000, 300_000), second!.Find("s3").Chunks! with { SharedSince = null });
+        Assert.NotNull(second.Manifest.SharedSince);
         await ExpectAsync(ExitCode.Ok, "Deleted 0 ", $"backup prune {place}");
         string target = $"--as other --endpoints {cluster.ClientUrl("a")}";
         await ExpectAsync(ExitCode.Integrity, "restore PLACE", $"restore {first}/keyspace-s3.dump {target}");

@@ -26,7 +26,7 @@ public sealed class S3StoreTests
         {
             foreach ((int newRank, string added) in names.Index())
             {
-                Assert.Equal(oldRank >= newRank, await store.TryProlongAsync([old], added, Stop));
+                Assert.Equal(oldRank >= newRank, await store.LastsAsLongAsync(old, added, Stop));
             }
         }
 

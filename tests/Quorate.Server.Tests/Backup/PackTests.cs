@@ -268,16 +268,22 @@ public sealed class PackTests : IDisposable
     }
 
     [Fact]
-    public async Task Deleting_old_files_of_a_directory_does_not_break_a_new_backup()
+    public async Task A_backup_changes_no_earlier_file_and_shares_none_that_is_older_than_a_week()
     {
         using var shard = new BackedUpShard(rows: 100, valueBytes: 600);
         using var store = new EncryptedBackupStore(new DirectoryBackupStore(_path), BackupKeys.None);
         await BackUpAsync(shard, store);
-        Files().ForEach(static file => File.SetLastWriteTimeUtc(file, DateTime.UnixEpoch));
-        BackupManifest last = await BackUpAsync(shard, store);
-        Assert.Equal(0, CopiedBy(last));
-        Files().FindAll(static file => File.GetLastWriteTimeUtc(file) == DateTime.UnixEpoch).ForEach(File.Delete);
-        AssertRestores(shard, store, last);
+        foreach ((int days, int copied) in ((int, int)[])[(5, 0), (8, 60_500)])
+        {
+            (List<string> earlier, DateTime date) = (Files(), DateTime.UtcNow.Date.AddDays(-days));
+            earlier.ForEach(file => File.SetLastWriteTimeUtc(file, date));
+            BackupManifest last = await BackUpAsync(shard, store);
+            Assert.All(earlier, file => Assert.Equal(date, File.GetLastWriteTimeUtc(file)));
+            Assert.Equal((copied, copied == 0 ? date : null), (CopiedBy(last), last.SharedSince));
+            Files().FindAll(static file => File.GetLastWriteTimeUtc(file) < DateTime.UtcNow.AddDays(-7.5))
+                .ForEach(File.Delete);
+            AssertRestores(shard, store, last);
+        }
 
         List<string> Files() => [.. Directory.GetFiles(_path, "*", SearchOption.AllDirectories)];
     }

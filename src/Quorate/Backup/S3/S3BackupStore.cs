@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Amazon.Runtime;
+using Amazon.S3;
 using Amazon.S3.Model;
 using Quorate.StateMachines.Cluster;
 
@@ -94,12 +95,13 @@ internal sealed class S3BackupStore(S3Bucket bucket, S3Folder location) : IBacku
 
     /// <inheritdoc/>
     /// <remarks>An object's age cannot be changed, but all objects of one day in UTC expire together.</remarks>
-    public async Task<bool> TryProlongAsync(IReadOnlyList<string> files, string newFile, CancellationToken stop)
+    public async Task<bool> LastsAsLongAsync(string oldFile, string newFile, CancellationToken stop)
     {
         (GetObjectMetadataResponse oldest, GetObjectMetadataResponse added) =
-            (await DescribeAsync(files[0]), await DescribeAsync(newFile));
-        return oldest.StorageClass?.Value is not ("GLACIER" or "DEEP_ARCHIVE")
-            && ExpiryOf(oldest) >= ExpiryOf(added) && LockOf(oldest) >= LockOf(added);
+            (await DescribeAsync(oldFile), await DescribeAsync(newFile));
+        return !IsArchive(oldest.StorageClass?.Value)
+            && ExpiryOf(oldest) >= ExpiryOf(added) && LockOf(oldest) >= LockOf(added)
+            && (DayOf(oldest.LastModified) >= DayOf(added.LastModified) || !await WillBeArchivedAsync(oldFile, stop));
 
         Task<GetObjectMetadataResponse> DescribeAsync(string name) => bucket.SendAsync(
             $"read {Place}/{name}",
@@ -152,6 +154,39 @@ internal sealed class S3BackupStore(S3Bucket bucket, S3Folder location) : IBacku
 
     /// <inheritdoc/>
     public void Dispose() => bucket.Dispose();
+
+    private static bool IsArchive(string? storageClass) => storageClass is "GLACIER" or "DEEP_ARCHIVE";
+
+    // The headers of an object announce its expiry, but no transition.
+    private async Task<bool> WillBeArchivedAsync(string name, CancellationToken stop)
+    {
+        List<LifecycleRule>? rules = await bucket.SendAsync(
+            $"read the lifecycle rules of {Place}",
+            async (client, token) =>
+            {
+                try
+                {
+                    return (await client.GetLifecycleConfigurationAsync(bucket.Name, token)).Configuration?.Rules;
+                }
+                catch (AmazonS3Exception)
+                {
+                    return null; // There are no rules, or the server or the credentials cannot show them.
+                }
+            },
+            stop);
+        return rules is not null && rules.Exists(rule => rule.Status?.Value == "Enabled"
+            && rule.Transitions?.Exists(static transition => IsArchive(transition.StorageClass?.Value)) == true
+            && Covers(rule.Filter?.LifecycleFilterPredicate));
+
+        // The files have no tags. Any other condition, such as a size, may hold for one of them.
+        bool Covers(LifecycleFilterPredicate? filter) => filter switch
+        {
+            LifecyclePrefixPredicate { Prefix: { } prefix } =>
+                (location.Prefix + name).StartsWith(prefix, StringComparison.Ordinal),
+            LifecycleAndOperator { Operands: { } all } => all.TrueForAll(Covers),
+            _ => filter is not LifecycleTagPredicate,
+        };
+    }
 
     private async IAsyncEnumerable<StoredFile> ListAsync(
         string prefix, string? after, [EnumeratorCancellation] CancellationToken stop)
