@@ -85,8 +85,11 @@ internal sealed record ClusterContents(ulong Cluster, ImmutableArray<KeyspaceSet
     public ImmutableArray<string> Notes { get; init; } = [];
 
     /// <summary>The note about a keyspace that a restore has not finished.</summary>
-    public static string RestoringNote(string name) =>
-        $"Keyspace {name} is not included, because it was being restored.";
+    public static string RestoringNote(string name) => LeftOutNote(name, "it was being restored.");
+
+    /// <summary>The note about a keyspace that was left out. Restores look for these words in stored backups.</summary>
+    public static string LeftOutNote(string name, string reason) =>
+        $"Keyspace {name} is not included, because {reason}";
 }
 
 /// <summary>A source failed in a way that may pass, for example because a member stopped.</summary>

@@ -103,7 +103,8 @@ public sealed class ClusterBackupTests : IDisposable
         foreach ((StoredBackup backup, ExitCode code) in listed.Zip([ExitCode.Ok, ExitCode.Precondition]))
         {
             await BackupShelf.DeleteAsync(store, backup, stop);
-            Assert.True(await ClusterBackupListing.ListAsync(store, listed, asJson: false, TextWriter.Null, stop));
+            Assert.Equal(
+                ExitCode.Ok, await ClusterBackupListing.ListAsync(store, listed, asJson: false, TextWriter.Null, stop));
             Assert.Equal(
                 code, await ClusterBackupListing.VerifyAsync(store, listed, TextWriter.Null, TextWriter.Null, stop));
         }
@@ -163,6 +164,40 @@ public sealed class ClusterBackupTests : IDisposable
     }
 
     [Fact]
+    public async Task A_cluster_restore_does_not_choose_a_backup_that_leaves_out_a_keyspace_of_an_earlier_one()
+    {
+        await WriteAsync(new Source(), "20260101T000000Z-a");
+        var source = new Source { Notes = ["Keyspace team is not included, because --only did not name it."] };
+        source.Keyspaces.Remove(Team);
+        string id = (await WriteAsync(source, "20260102T000000Z-a")).Id;
+        string[] restore = ["restore", Place, "--data-dir", In("a")];
+        Assert.Contains("leaves out keyspace team", await ExpectAsync(ExitCode.Precondition, restore));
+        await ExpectAsync(ExitCode.Ok, [.. restore, "--backup", id]);
+        using var store = new DirectoryBackupStore(Place);
+        BackupManifest? forOne = await BackupChoice.ChooseAsync(
+            store, id: null, asOf: null, needsAll: false, TestContext.Current.CancellationToken);
+        Assert.Equal(id, forOne?.Id);
+
+        // Now the keyspace was deleted.
+        source.Notes = [];
+        await WriteAsync(source, "20260103T000000Z-a");
+        await ExpectAsync(ExitCode.Ok, "restore", Place, "--data-dir", In("b"));
+    }
+
+    [Fact]
+    public async Task An_unreadable_manifest_affects_only_its_own_backup()
+    {
+        string old = (await WriteAsync(new Source(), "20260101T000000Z-a")).Id;
+        string newest = (await WriteAsync(new Source(), "20260102T000000Z-a")).Id;
+        using FileStream held = File.Open(
+            Path.Combine(Place, BackupShelf.ManifestOf(old)), FileMode.Open, FileAccess.ReadWrite, FileShare.None);
+        await ExpectAsync(ExitCode.Ok, "restore", Place, "--data-dir", In("a"));
+        string listed = await ExpectAsync(ExitCode.Failed, "backup", "list", Place);
+        Assert.Matches($"^{old}  unreadable.*\n{newest}  ", listed);
+        Assert.EndsWith($"{newest} good\n", await ExpectAsync(ExitCode.Failed, "backup", "verify", Place));
+    }
+
+    [Fact]
     public async Task A_restore_does_not_prefer_older_writes_with_a_later_date()
     {
         await WriteAsync(new Source { Revision = 5 }, "20260102T000000Z-a");
@@ -177,6 +212,12 @@ public sealed class ClusterBackupTests : IDisposable
     [InlineData("2026-01-01T12:00:05Z", ExitCode.Ok, "as of revision 11")] // The next backup had only begun.
     [InlineData("2026-01-01 12:00:06Z", ExitCode.Ok, "as of revision 12")] // The list shows this time.
     [InlineData("2026-01-01T13:30+02:00", ExitCode.Ok, "20260101T110000Z-a, as of 2026-01-01 11:00:06Z.")]
+    [InlineData("20260101T120000Z", ExitCode.Ok, "as of revision 12")] // The id begins with this time.
+    [InlineData("2026-01-01T12:00:00Z", ExitCode.Ok, "as of revision 11")]
+    [InlineData("20260101T120000Z-a", ExitCode.Usage, "Give it as --backup")]
+    [InlineData("2026-01-01 13:00:06 +0100", ExitCode.Ok, "as of revision 12")]
+    [InlineData("2026-01-01 12:00:06 UTC", ExitCode.Ok, "as of revision 12")]
+    [InlineData("2026-01-01T13:00:05,600000000+01:00", ExitCode.Ok, "as of revision 12")] // From "date -Ins".
     [InlineData("20260101T140030Z", ExitCode.Integrity, "20260101T130000Z-a")]
     [InlineData("2026-01-01T14:01:00.123456789-00:00", ExitCode.Ok, "as of revision 14")]
     [InlineData("2026-01-01T16:00Z", ExitCode.Precondition, "several clusters")]
@@ -374,10 +415,12 @@ public sealed class ClusterBackupTests : IDisposable
 
         public List<KeyspaceSettings> Keyspaces { get; } = [Default, Team, Cache];
 
+        public string[] Notes { get; set; } = [];
+
         public Action<KeyspaceSettings, int>? AfterFrame { get; set; }
 
         public Task<ClusterContents> DescribeAsync(CancellationToken stop) =>
-            Task.FromResult(new ClusterContents(Cluster, [.. Keyspaces]));
+            Task.FromResult(new ClusterContents(Cluster, [.. Keyspaces]) { Notes = [.. Notes] });
 
         public Task<IMomentViews> PinAsync(ClusterContents contents, CancellationToken stop) =>
             _pins++ >= FailedPins ? Task.FromResult<IMomentViews>(new Views(this))

@@ -1,7 +1,11 @@
 using Quorate.Cli;
-using Quorate.Core;
 
 namespace Quorate.Backup;
+
+/// <summary>The value of <c>--as-of</c>.</summary>
+/// <param name="Time">In UTC.</param>
+/// <param name="IsLikeId">True if it was written as ids begin. It then selects a backup whose id has it.</param>
+internal sealed record AsOf(DateTime Time, bool IsLikeId);
 
 /// <summary>Decides which backup of a place a restore reads.</summary>
 internal static class BackupChoice
@@ -14,10 +18,15 @@ internal static class BackupChoice
             : moment;
 
     /// <summary>Chooses the backup with an id, or the newest that has no write after a time, or the newest.</summary>
+    /// <param name="store">The place.</param>
+    /// <param name="id">The backup; null to choose one.</param>
+    /// <param name="asOf">The time; null for now.</param>
+    /// <param name="needsAll">True if all keyspaces will be restored.</param>
+    /// <param name="stop">Cancels the reads.</param>
     /// <returns>Null if the store is a file, or a directory without cluster backups.</returns>
     /// <exception cref="CliException">There is no such backup, or the operator must choose one.</exception>
     public static async Task<BackupManifest?> ChooseAsync(
-        IBackupStore store, string? id, DateTime? asOf, CancellationToken stop)
+        IBackupStore store, string? id, AsOf? asOf, bool needsAll, CancellationToken stop)
     {
         bool isLocal = store.IsDirectory;
         if (isLocal && id is null && BackupDirectory.IsAt(store.Place)) { return null; }
@@ -45,7 +54,7 @@ internal static class BackupChoice
             candidates.Add(new(backup, await TryReadAsync(lenient, backup.Id, stop)));
         }
 
-        if (asOf is { } time) { candidates = Before(time, candidates, store.Place); }
+        if (asOf is not null) { candidates = Before(asOf, candidates, store.Place); }
         BackupManifest chosen = await BackupShelf.ReadAsync(store, candidates[^1].Stored.Id, stop);
         foreach (BackupManifest other in candidates.Select(static one => one.Manifest).OfType<BackupManifest>()
             .Reverse())
@@ -54,6 +63,8 @@ internal static class BackupChoice
                 : IsAhead(other, chosen) ? $"Backup {chosen.Id} has the latest date, but {other.Id} has later writes"
                 : other.Together && !chosen.Together && chosen.Origin != BackupManifest.Exported
                     ? $"Backup {chosen.Id} may have only a part of a transaction, but {other.Id} is as of one moment"
+                : needsAll && FindLeftOut(chosen, other) is { } keyspace
+                    ? $"Backup {chosen.Id} leaves out keyspace {keyspace}, which {other.Id} has"
                 : null;
             if (doubt is not null)
             {
@@ -70,8 +81,11 @@ internal static class BackupChoice
     // A backup that records no moment may have any write until its end.
     private static DateTime MomentOf(BackupManifest backup) => backup.Moment ?? backup.Finished;
 
-    private static List<Candidate> Before(DateTime time, List<Candidate> all, string place)
+    private static List<Candidate> Before(AsOf asOf, List<Candidate> all, string place)
     {
+        DateTime time = asOf.Time;
+        int named = asOf.IsLikeId ? all.FindLastIndex(one => one.Stored.Started == time) : -1;
+        if (named >= 0) { return [all[named]]; }
         List<Candidate> before = [.. all.Where(one => one.Moment <= time).OrderBy(static one => one.Moment)];
         if (before.Count > 0) { return before; }
         Candidate oldest = all.MinBy(static one => one.Moment)!;
@@ -80,6 +94,11 @@ internal static class BackupChoice
             $"{place} has no backup from before {time:u}. Nothing was restored. Its oldest is {oldest.Stored.Id}"
             + $"{(oldest.Manifest is { } known ? $", as of {TimeOf(known):u}" : "")}.");
     }
+
+    // Only the notes tell a keyspace that was left out from one that had been deleted.
+    private static string? FindLeftOut(BackupManifest backup, BackupManifest other) =>
+        other.Keyspaces.Select(static one => one.Settings.Name).FirstOrDefault(name => backup.Notes.Any(
+            note => note.StartsWith(ClusterContents.LeftOutNote(name, reason: ""), StringComparison.Ordinal)));
 
     // The date of a backup misleads if its machine had a wrong clock, or if it is the export of a member that lagged.
     private static bool IsAhead(BackupManifest one, BackupManifest other)
@@ -100,9 +119,9 @@ internal static class BackupChoice
         {
             return await BackupShelf.ReadAsync(store, id, stop);
         }
-        catch (IOException e) when (e is CorruptFileException or BackupKeyException)
+        catch (Exception e) when (BackupShelf.IsUnreadable(e))
         {
-            return null; // Another backup that is damaged or has a retired key must not block the restore.
+            return null; // Another backup that is damaged, archived or has a retired key must not block the restore.
         }
     }
 

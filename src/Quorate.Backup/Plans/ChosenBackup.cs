@@ -17,15 +17,14 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
     public ChunkPool Pool { get; init; } = new(store);
 
     /// <summary>Chooses a backup by its id or time, or else the newest. The result owns the store.</summary>
-    /// <returns>Null if the store is a file, or a directory without cluster backups.</returns>
-    /// <exception cref="CliException">There is no such backup, or the operator must choose one.</exception>
+    /// <inheritdoc cref="BackupChoice.ChooseAsync"/>
     public static async Task<ChosenBackup?> OpenAsync(
-        IBackupStore store, string? id, DateTime? asOf, CancellationToken stop)
+        IBackupStore store, string? id, AsOf? asOf, bool needsAll, CancellationToken stop)
     {
         BackupManifest? manifest = null;
         try
         {
-            manifest = await BackupChoice.ChooseAsync(store, id, asOf, stop);
+            manifest = await BackupChoice.ChooseAsync(store, id, asOf, needsAll, stop);
             return manifest is null ? null : new(store, manifest);
         }
         finally

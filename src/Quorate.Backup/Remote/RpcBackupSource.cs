@@ -87,11 +87,11 @@ internal sealed class RpcBackupSource(
             Notes =
             [
                 .. list.Keyspaces.Except(chosen)
-                    .Select(static one => $"Keyspace {one.Name} is not included, because --only did not name it."),
+                    .Select(static one => ClusterContents.LeftOutNote(one.Name, "--only did not name it.")),
                 .. chosen.Where(static one => one.Restoring)
                     .Select(static one => ClusterContents.RestoringNote(one.Name)),
                 .. list.Keyspaces.Where(one => excluded.Contains(one.Name))
-                    .Select(static one => $"Keyspace {one.Name} is not included, because --exclude named it."),
+                    .Select(static one => ClusterContents.LeftOutNote(one.Name, "--exclude named it.")),
             ],
         };
     }

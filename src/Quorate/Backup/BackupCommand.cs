@@ -305,8 +305,7 @@ internal static class BackupCommand
 
             using IBackupStore store = Places.Open(place, keys);
             IEnumerable<StoredBackup> backups = await FindAsync(store, id, stop);
-            bool isGood = await ClusterBackupListing.ListAsync(store, backups, asJson, output, stop);
-            return (int)(isGood ? ExitCode.Ok : ExitCode.Integrity);
+            return (int)await ClusterBackupListing.ListAsync(store, backups, asJson, output, stop);
         });
         return verb;
     }

@@ -71,11 +71,11 @@ internal static class ClusterBackupListing
     public static string Encryption(ulong? keyId) =>
         keyId is { } id ? $", encrypted with key {MasterKey.Format(id)}" : "";
 
-    /// <summary>Prints one line for each backup. Returns false if it sees damage.</summary>
-    public static async Task<bool> ListAsync(
+    /// <summary>Prints one line for each backup. Damage decides the exit code first.</summary>
+    public static async Task<ExitCode> ListAsync(
         IBackupStore store, IEnumerable<StoredBackup> backups, bool asJson, TextWriter output, CancellationToken stop)
     {
-        bool isGood = true;
+        (bool isGood, bool hasFailed) = (true, false);
         HashSet<string> filledFolders = [];
         foreach (StoredBackup stored in backups)
         {
@@ -100,6 +100,10 @@ internal static class ClusterBackupListing
             {
                 (keyId, state) = (e.KeyId, "key missing");
             }
+            catch (Exception e) when (BackupShelf.IsUnreadable(e))
+            {
+                (hasFailed, backup, state, reason) = (true, null, "unreadable", $": {e.Message}");
+            }
 
             if (asJson)
             {
@@ -116,7 +120,7 @@ internal static class ClusterBackupListing
             }
         }
 
-        return isGood;
+        return !isGood ? ExitCode.Integrity : hasFailed ? ExitCode.Failed : ExitCode.Ok;
     }
 
     /// <summary>Reads backups in full. Damage decides the exit code before a missing key does.</summary>
@@ -128,6 +132,7 @@ internal static class ClusterBackupListing
         var pool = new ChunkPool(store);
         var packs = new PackVerifier(store, pool, DoorTable.Kinds.Catalog);
         (bool isGood, bool lacksKey, bool hasSkipped, bool hasVerified) = (true, false, false, false);
+        bool hasFailed = false;
         foreach (StoredBackup stored in backups)
         {
             BackupManifest? backup;
@@ -138,11 +143,12 @@ internal static class ClusterBackupListing
                     ? await FindDamageAsync(store, pool, packs, stored.Id, progress, stop)
                     : (null, []);
             }
-            catch (BackupKeyException e)
+            catch (Exception e) when (BackupShelf.IsUnreadable(e))
             {
                 progress.Clear();
                 output.WriteLine($"{stored.Id} not verified: {e.Message}");
-                lacksKey = true;
+                lacksKey |= e is BackupKeyException;
+                hasFailed |= e is not BackupKeyException;
                 continue;
             }
 
@@ -167,6 +173,7 @@ internal static class ClusterBackupListing
         }
 
         return !isGood ? ExitCode.Integrity
+            : hasFailed ? ExitCode.Failed
             : lacksKey || (hasSkipped && !hasVerified) ? ExitCode.Precondition
             : ExitCode.Ok;
     }

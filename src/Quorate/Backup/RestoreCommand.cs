@@ -106,11 +106,11 @@ internal sealed class RestoreCommand
         options.FirstOrDefault(option => parsed.GetResult(option) is { Implicit: false });
 
     private static async Task<ChosenBackup?> OpenAsync(
-        string source, string? id, DateTime? asOf, BackupKeys keys, CancellationToken stop)
+        string source, string? id, AsOf? asOf, bool needsAll, BackupKeys keys, CancellationToken stop)
     {
         (string place, id) = Places.Locate(source, id);
         if (asOf is not null && id is not null) { throw AsOfOption.NoPlace(source); }
-        ChosenBackup? backup = await ChosenBackup.OpenAsync(Places.Open(place, keys), id, asOf, stop);
+        ChosenBackup? backup = await ChosenBackup.OpenAsync(Places.Open(place, keys), id, asOf, needsAll, stop);
         return asOf is not null && backup is null ? throw AsOfOption.NoPlace(source) : backup;
     }
 
@@ -145,7 +145,7 @@ internal sealed class RestoreCommand
     {
         Option? online = FirstGiven(parsed, [_endpoints, .. OnlineOptions, .. _endpoints.Companions]);
         List<string> problems = [.. Problems(parsed, online)];
-        DateTime? asOf = _asOf.Read(parsed);
+        AsOf? asOf = _asOf.Read(parsed);
         string? dataDirectory = _offline.DataDirectory(parsed);
         BackupKeys keys = _keys.Read(parsed, dataDirectory);
         keys = keys with { RefusesPlaintext = keys.Current is not null && !parsed.GetValue(_allowPlaintext) };
@@ -194,7 +194,8 @@ internal sealed class RestoreCommand
             using ChosenBackup? backup =
                 export is not null ? await ExportAsync(request.Source!, masters, export.FullName, progress, stop)
                 : request.Source is null ? null
-                : await OpenAsync(request.Source, parsed.GetValue(_id), asOf, keys, stop);
+                : await OpenAsync(
+                    request.Source, parsed.GetValue(_id), asOf, parsed.GetValue(_keyspace) is null, keys, stop);
             progress.Clear();
             if (backup is not null && (asOf is not null || parsed.GetValue(_keyspace) is not null))
             {

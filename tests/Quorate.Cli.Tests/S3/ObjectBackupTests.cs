@@ -82,7 +82,7 @@ public sealed class ObjectBackupTests
         await PutAsync(client, "replaced", 300_000);
         await cluster.RunAsync($"backup --all --to {place}");
         using ChosenBackup? second = await ChosenBackup.OpenAsync(
-            Places.Open(place, BackupKeys.None), id: null, asOf: null, Stop);
+            Places.Open(place, BackupKeys.None), id: null, asOf: null, needsAll: true, Stop);
         Assert.Equal(new(400_000, 300_000), second!.Find("s3").Chunks! with { SharedSince = null });
         Assert.NotNull(second.Manifest.SharedSince);
         await ExpectAsync(ExitCode.Ok, "Deleted 0 ", $"backup prune {place}");
