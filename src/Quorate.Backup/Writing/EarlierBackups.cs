@@ -9,7 +9,6 @@ internal sealed class EarlierBackups(IBackupStore store, ulong cluster)
     private const int MaxManifests = 1000;
 
     private readonly Dictionary<string, (string Id, KeyspaceBackup Keyspace)> _newest = [];
-    private readonly Dictionary<string, (string Id, KeyspaceBackup Keyspace)> _packed = [];
     private Stack<string>? _unread;
     private bool? _allowsPacks;
 
@@ -18,12 +17,16 @@ internal sealed class EarlierBackups(IBackupStore store, ulong cluster)
         (await SearchAsync(() => _allowsPacks is not null, stop) && _allowsPacks == true)
         || await IncrementalMark.ExistsAsync(store, stop);
 
-    /// <summary>Returns the keyspace in the newest backup that has it in packs; null if there is none.</summary>
+    /// <summary>
+    /// Returns the packs of a keyspace in its newest backup, or null. A dump ends all sharing, so that no backup after
+    /// a full one has the rows that were deleted before it.
+    /// </summary>
     /// <exception cref="InvalidDataException">Its list of packs cannot be read.</exception>
     public async Task<PackedKeyspace?> FindRowsAsync(string keyspace, CancellationToken stop)
     {
-        if (!await SearchAsync(() => _packed.ContainsKey(keyspace), stop)) { return null; }
-        (string id, KeyspaceBackup found) = _packed[keyspace];
+        if (!await SearchAsync(() => _newest.ContainsKey(keyspace), stop)) { return null; }
+        (string id, KeyspaceBackup found) = _newest[keyspace];
+        if (found.Rows is null) { return null; }
         try
         {
             return await PackedKeyspace.ReadAsync(store, id, keyspace, found.File.Sha256, stop);
@@ -74,7 +77,6 @@ internal sealed class EarlierBackups(IBackupStore store, ulong cluster)
         foreach (KeyspaceBackup keyspace in manifest.Keyspaces)
         {
             _newest.TryAdd(keyspace.Settings.Name, (manifest.Id, keyspace));
-            if (keyspace.Rows is not null) { _packed.TryAdd(keyspace.Settings.Name, (manifest.Id, keyspace)); }
         }
     }
 }

@@ -40,6 +40,8 @@ internal sealed class BackedUpShard : IBackupSource, IDisposable
 
     public bool StartsIncrements { get; set; } = true;
 
+    public bool IsFull { get; set; }
+
     private DumpHeader Header => new(Cluster, Since: 0, Revision: 1, Compacted: 1, "test");
 
     public static byte[] KeyOf(int row)
@@ -92,7 +94,7 @@ internal sealed class BackedUpShard : IBackupSource, IDisposable
     public Task<ClusterContents> DescribeAsync(CancellationToken stop) =>
         Task.FromResult(new ClusterContents(Cluster, [new(Name, "test", ShardId.First.Value, 0, 0, false)]));
 
-    public IRowSource Compare(KeyspaceSettings keyspace, CancellationToken stop) => Pin();
+    public IRowSource? Compare(KeyspaceSettings keyspace, CancellationToken stop) => IsFull ? null : Pin();
 
     public async Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop)
     {

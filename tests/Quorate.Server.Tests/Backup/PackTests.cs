@@ -302,6 +302,26 @@ public sealed class PackTests : IDisposable
     }
 
     [Fact]
+    public async Task No_backup_after_a_full_one_has_a_value_that_was_deleted_before_it()
+    {
+        using var shard = new BackedUpShard(rows: 100, valueBytes: 600);
+        shard.Engine.Put(KeyOf(7), "a secret"u8);
+        await BackUpAsync(shard, _bucket);
+        Assert.True(HasSecret());
+        shard.Engine.Delete(KeyOf(7));
+        shard.IsFull = true;
+        await BackUpAsync(shard, _bucket);
+        shard.IsFull = false;
+        BackupManifest last = await BackUpAsync(shard, _bucket);
+        await DeleteOldestAsync(_bucket);
+        await ChunkPruning.RunAsync(_bucket, Stop);
+        Assert.False(HasSecret());
+        AssertRestores(shard, _bucket, last);
+
+        bool HasSecret() => _bucket.Files.Values.Any(static file => file.Content.AsSpan().IndexOf("a secret"u8) >= 0);
+    }
+
+    [Fact]
     public async Task Each_key_and_each_cluster_has_its_own_packs()
     {
         using var shard = new BackedUpShard(rows: 100, valueBytes: 600);
