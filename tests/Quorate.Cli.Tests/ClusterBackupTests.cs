@@ -111,6 +111,32 @@ public sealed class ClusterBackupTests : IDisposable
     }
 
     [Fact]
+    public async Task A_pruning_deletes_a_killed_backup_after_a_day_and_a_stalled_one_then_fails()
+    {
+        string[] ids = ["20260101T000000Z-good", "20260102T000000Z-killed", "20260103T000000Z-running"];
+        foreach (string id in ids) { await WriteAsync(new Source(), id); }
+        foreach (string id in ids[1..]) { File.Delete(Path.Combine(Place, BackupShelf.ManifestOf(id))); }
+        foreach (string file in Directory.GetFiles(Place, "*", SearchOption.AllDirectories))
+        {
+            File.SetLastWriteTimeUtc(file, DateTime.UtcNow.AddHours(-25));
+        }
+
+        File.WriteAllText(Path.Combine(Place, ids[2], "keyspace-more.dump.part"), "");
+        string said = await ExpectAsync(ExitCode.Ok, "backup", "prune", Place);
+        Assert.Contains($"Kept the incomplete backup {ids[2]}", said);
+        var stalled = new Source
+        {
+            AfterFrame = (keyspace, _) =>
+            {
+                if (keyspace == Cache) { File.Delete(Path.Combine(Place, BackupShelf.DumpOf("stalled", "team"))); }
+            },
+        };
+        await Assert.ThrowsAsync<IOException>(() => WriteAsync(stalled, "stalled"));
+        Assert.Equal(
+            [ids[0], ids[2]], Directory.GetDirectories(Place).Select(Path.GetFileName).Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
     public async Task Any_damage_is_reported_and_nothing_is_restored()
     {
         BackupManifest backup = await WriteAsync(new Source());

@@ -141,6 +141,20 @@ internal static class BackupShelf
         }
     }
 
+    /// <summary>True if an incomplete backup has written nothing for a day, so that its process must be gone.</summary>
+    /// <param name="store">The place.</param>
+    /// <param name="backup">The backup.</param>
+    /// <param name="isOvertaken">True if a later one is complete, so that this one has no chunks left to copy.</param>
+    /// <param name="stop">Cancels the listings.</param>
+    public static async Task<bool> IsAbandonedAsync(
+        IBackupStore store, StoredBackup backup, bool isOvertaken, CancellationToken stop)
+    {
+        DateTime limit = DateTime.UtcNow.AddDays(-1);
+        IAsyncEnumerable<StoredFile> files = store.ListAsync(backup.Id, stop);
+        if (!isOvertaken) { files = files.Concat(store.ListAsync(ChunkPool.Folder, stop)); }
+        return await files.AllAsync(file => file.Modified < limit && file.Name != ManifestOf(backup.Id), stop);
+    }
+
     /// <summary>Refuses a store without a key if its newest readable backup is encrypted.</summary>
     /// <exception cref="BackupKeyException">The key is missing.</exception>
     public static async Task DemandKeyAsync(IBackupStore store, CancellationToken stop)

@@ -108,10 +108,28 @@ internal sealed class ClusterBackup
             Key = _store.Keys.Current,
         };
 
+        await DemandFilesAsync(keyspaces, stop);
+
         // From here on, another backup may see this one and use its packs, so only a pruning may delete them.
         _generations.Clear();
         await WriteFileAsync(BackupShelf.ManifestOf(_id), to => to.WriteAsync(manifest.Encode(), stop).AsTask(), stop);
         return manifest;
+    }
+
+    // A pruning deletes the files of a backup that has been stalled for a day.
+    private async Task DemandFilesAsync(List<KeyspaceBackup> keyspaces, CancellationToken stop)
+    {
+        HashSet<string> stored =
+            await _store.ListAsync(_id, stop).Select(static file => file.Name).ToHashSetAsync(comparer: null, stop);
+        foreach (KeyspaceBackup keyspace in keyspaces)
+        {
+            string name = keyspace.Rows is null
+                ? BackupShelf.DumpOf(_id, keyspace.Settings.Name)
+                : BackupShelf.MapOf(_id, keyspace.Settings.Name);
+            if (stored.Contains(name)) { continue; }
+            throw new IOException(
+                $"{BackupShelf.PathOf(_store, name)} was deleted during the backup. No backup was written.");
+        }
     }
 
     // Returns null if the keyspace was deleted after the backup began.

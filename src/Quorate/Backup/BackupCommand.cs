@@ -350,6 +350,7 @@ internal static class BackupCommand
         var verb = new Verb(
             "prune",
             "Delete the shared rows and chunks that no backup in a place needs. Run it after you delete backups. "
+            + "It also deletes incomplete backups that have written nothing for a day. "
             + "Other backups may run meanwhile. Exit code 3 if a backup's key is missing, 12 if its manifest or list "
             + "of shared files is damaged.",
             "quorate backup prune ./backups")
@@ -362,11 +363,37 @@ internal static class BackupCommand
             BackupKeys keys = keyOptions.Read(parsed);
             _ = Existing(place, id: null, keys);
             using IBackupStore store = Places.Open(place, keys);
+            TextWriter output = parsed.InvocationConfiguration.Output;
+            List<string> abandoned = await DeleteAbandonedAsync(store, output, stop);
             long count = await ChunkPruning.RunAsync(store, stop);
-            parsed.InvocationConfiguration.Output.WriteLine($"Deleted {count} unused chunk{(count == 1 ? "" : "s")}.");
+            output.WriteLine($"Deleted {count} unused chunk{(count == 1 ? "" : "s")}.");
+
+            // This comes last, because it needs a permission that operators easily forget.
+            foreach (string id in abandoned) { await store.AbortUploadsAsync(id, stop); }
             return (int)ExitCode.Ok;
         });
         return verb;
+    }
+
+    // Returns the ids of the deleted backups.
+    private static async Task<List<string>> DeleteAbandonedAsync(
+        IBackupStore store, TextWriter output, CancellationToken stop)
+    {
+        IReadOnlyList<StoredBackup> backups = await BackupShelf.ListAsync(store, stop);
+        List<string> deleted = [];
+        foreach ((int index, StoredBackup backup) in backups.Index().Where(static one => !one.Item.IsComplete))
+        {
+            bool isOvertaken = backups.Skip(index).Any(static one => one.IsComplete);
+            if (await BackupShelf.IsAbandonedAsync(store, backup, isOvertaken, stop))
+            {
+                await BackupShelf.DeleteAsync(store, backup, stop);
+                deleted.Add(backup.Id);
+                output.WriteLine($"Deleted the incomplete backup {backup.Id}.");
+            }
+            else { output.WriteLine($"Kept the incomplete backup {backup.Id} for a day, because it may be running."); }
+        }
+
+        return deleted;
     }
 
     private static ExitCode Verify(BackupDirectory directory, TextWriter output, TextWriter error)
