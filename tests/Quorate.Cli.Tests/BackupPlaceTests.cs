@@ -46,6 +46,19 @@ public sealed class BackupPlaceTests
         Assert.False(HaveDumps(scheduled)[^1]);
     }
 
+    [Fact]
+    public async Task A_keyspace_that_an_option_names_must_exist()
+    {
+        await using var cluster = new KindCluster([], "a");
+        await cluster.CreateAsync();
+        foreach (string option in (string[])["--only none", "--exclude none", "--keyspace-user none=root:secret"])
+        {
+            (int code, string output) = await cluster.TryRunAsync($"backup --all --to {cluster.PathOf("p")} {option}");
+            Assert.Equal(3, code);
+            Assert.Contains($"'none', which {option.Split(' ')[0]} names", output, StringComparison.Ordinal);
+        }
+    }
+
     private static bool[] HaveDumps(string place) =>
     [
         .. Directory.GetDirectories(place, "2*").Order(StringComparer.Ordinal)

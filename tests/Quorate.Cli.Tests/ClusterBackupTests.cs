@@ -298,6 +298,37 @@ public sealed class ClusterBackupTests : IDisposable
         "URL", await ExpectAsync(ExitCode.Usage, [.. line.Split(' '), "--endpoints", "127.0.0.1:1"]));
 
     [Theory]
+    [InlineData("--incremental", "--incremental needs --all")]
+    [InlineData("--all --incremental --full", "cannot be combined with --full")]
+    [InlineData("--allow-inconsistent", "--allow-inconsistent needs --all")]
+    [InlineData("--together --allow-inconsistent", "cannot be combined with --together")]
+    [InlineData("--all --exclude a --keyspace-user a=root:x", "which this backup leaves out")]
+    [InlineData("--all --only a --keyspace-user b=root:x", "which this backup leaves out")]
+    [InlineData("--all --keyspace-user a=root:x --keyspace-user a=other:x", "names keyspace a twice")]
+    public async Task An_option_of_a_backup_that_cannot_apply_is_refused(string options, string text) =>
+        Assert.Contains(
+            text,
+            await ExpectAsync(ExitCode.Usage, ["backup", .. options.Split(' '), "--to", Place, "-e", "127.0.0.1:1"]));
+
+    [Fact]
+    public async Task A_subcommand_refuses_what_does_not_apply_to_its_source()
+    {
+        string member = await CreateMemberAsync();
+        File.WriteAllText(In("key"), Convert.ToBase64String(new byte[32]));
+        string[] export = ["backup", "export", member, "--to", In("exported"), "--encryption-key-file", In("key")];
+        Assert.Contains("is not encrypted", await ExpectAsync(ExitCode.Usage, export));
+
+        string chain = Directory.CreateDirectory(In("chain")).FullName;
+        File.WriteAllText(Path.Combine(chain, BackupDirectory.CatalogueName), BackupDirectory.Write([]));
+        foreach (string source in (string[])[chain, Directory.GetDirectories(Place)[0]])
+        {
+            Assert.Contains("no place of", await ExpectAsync(ExitCode.Precondition, "backup", "prune", source));
+            string[] verify = ["backup", "verify", source, "--backup", "20260101T000000Z-a"];
+            Assert.Contains("no cluster backup with", await ExpectAsync(ExitCode.Precondition, verify));
+        }
+    }
+
+    [Theory]
     [InlineData("lost+found/#12", true)]
     [InlineData("quorate.json", true)]
     [InlineData("identity", false)]

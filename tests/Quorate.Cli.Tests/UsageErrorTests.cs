@@ -15,6 +15,9 @@ public sealed class UsageErrorTests
     [InlineData(
         "backup --backup-key-file k schedule describe",
         "The command 'describe' does not take --backup-key-file. For a schedule, give it to the members.")]
+    [InlineData("backup -e 1 schedule delete -e 1", "--endpoints must follow the command 'delete'.")]
+    [InlineData("backup --only team export a --to b", "The command 'export' does not take --only.")]
+    [InlineData("backup --every 1h verify a", "The command 'verify' does not take --every.")]
     [InlineData("start --data /x", "Unknown option '--data'. Did you mean --data-dir?")]
     [InlineData("status --usre=root:secret", "Unknown option '--usre'. Did you mean --user?")]
     [InlineData("status --password secret", "Unknown option '--password'.")]

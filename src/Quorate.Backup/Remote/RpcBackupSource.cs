@@ -25,6 +25,9 @@ internal sealed class RpcBackupSource(
 
     private int _endpoint;
 
+    /// <summary>Further keyspaces that must exist, with the flags that name them.</summary>
+    public IEnumerable<(string Flag, string Keyspace)> Expected { get; init; } = [];
+
     /// <summary>True to refuse data that is encrypted at rest, because the backup would be plaintext.</summary>
     public bool RefusesEncrypted { get; init; }
 
@@ -61,10 +64,11 @@ internal sealed class RpcBackupSource(
             throw Explain(e, "The cluster refused to list its keyspaces", "Pass the cluster's root user as --user.");
         }
 
-        if (only.Except(list.Keyspaces.Select(static one => one.Name)).FirstOrDefault() is { } missing)
+        foreach ((string flag, string name) in Expected.Concat(only.Select(static name => ("--only", name))))
         {
+            if (list.Keyspaces.Any(one => one.Name == name)) { continue; }
             throw new CliException(
-                ExitCode.Precondition, $"There is no keyspace '{missing}', which --only names. No backup was written.");
+                ExitCode.Precondition, $"There is no keyspace '{name}', which {flag} names. No backup was written.");
         }
 
         KeyspaceInfo[] chosen =

@@ -134,11 +134,31 @@ internal static class BackupCommand
 
             using IBackupStore store = OpenForCluster(place, keys);
             Func<string, EndpointAccess> access = logins.Access(parsed, endpoints);
+            if (logins.Keyspaces(parsed).FirstOrDefault(IsLeftOut) is { } unused)
+            {
+                throw new CliException(
+                    ExitCode.Usage, $"{logins.Name} names keyspace {unused}, which this backup leaves out.");
+            }
+
+            (string, string)[] expected =
+            [
+                .. excluded.Select(name => (exclude.Name, name)),
+                .. logins.Keyspaces(parsed).Select(name => (logins.Name, name)),
+            ];
             MomentFallback fallback = parsed.GetValue(together) ? MomentFallback.Never
                 : parsed.GetValue(inconsistent) ? MomentFallback.Always
                 : MomentFallback.WithoutTransactions;
-            return await Interruptible.RunAsync(signal => BackupLoop.RunAsync(
-                pause, error, () => ClusterAsync(parsed, Source(), fallback, store, signal), signal));
+            return await Interruptible.RunAsync(
+                signal => BackupLoop.RunAsync(pause, error, () => BackUpAsync(signal), signal));
+
+            bool IsLeftOut(string name) => excluded.Contains(name)
+                || (named.Length > 0 && name != KeyspaceRules.DefaultName && !named.Contains(name));
+
+            async Task BackUpAsync(CancellationToken signal)
+            {
+                await ClusterAsync(parsed, Source(), fallback, store, signal);
+                expected = []; // The names were no typing errors, so their deletion must not end the backups.
+            }
 
             RpcBackupSource Source()
             {
@@ -151,6 +171,7 @@ internal static class BackupCommand
                     RefusesEncrypted = keys.Current is null && !allowsUnencrypted,
                     IsFull = parsed.GetValue(full),
                     StartsIncrements = parsed.GetValue(incremental),
+                    Expected = expected,
                 };
             }
         });
@@ -264,6 +285,16 @@ internal static class BackupCommand
 
             MasterKeys? masters = keys.Load(parsed);
             BackupKeys backupKeys = keyOptions.Read(parsed, Places.IsRemote(place) ? null : place);
+            if ((parsed.GetResult(keys.File) ?? parsed.GetResult(keys.Command)) is { Implicit: false } given
+                && StoppedMemberSource.IsDataDirectory(from)
+                && KeysFile.Read(new RealFileSystem(from), masters) is null)
+            {
+                throw new CliException(
+                    ExitCode.Usage,
+                    $"{given.Option.Name} does not apply, because {from} is not encrypted. To encrypt the export, "
+                    + $"give {BackupKeys.Flag}-file or {BackupKeys.Flag}-command.");
+            }
+
             if (backupKeys.Current is null && !parsed.GetValue(unencrypted) && StoppedMemberSource.IsDataDirectory(from)
                 && KeysFile.Read(new RealFileSystem(from), masters) is { IsThrowaway: false })
             {
@@ -362,6 +393,13 @@ internal static class BackupCommand
             string place = parsed.GetValue(path)!;
             BackupKeys keys = keyOptions.Read(parsed);
             _ = Existing(place, id: null, keys);
+            if (Places.Locate(place, id: null).Id is not null
+                || (!Places.IsRemote(place) && BackupDirectory.IsAt(place)))
+            {
+                throw new CliException(
+                    ExitCode.Precondition, $"{place} is no place of cluster backups. Nothing was deleted.");
+            }
+
             using IBackupStore store = Places.Open(place, keys);
             TextWriter output = parsed.InvocationConfiguration.Output;
             List<string> abandoned = await DeleteAbandonedAsync(store, output, stop);
@@ -427,7 +465,9 @@ internal static class BackupCommand
 
     private static async Task<IReadOnlyList<StoredBackup>> FindAsync(
         IBackupStore store, string? id, CancellationToken stop) =>
-        id is null ? await BackupShelf.ListAsync(store, stop) : [new(id, default, IsComplete: true, [])];
+        id is null ? await BackupShelf.ListAsync(store, stop)
+        : await store.ListAsync(id, stop).AnyAsync(stop) ? [new(id, default, IsComplete: true, [])]
+        : throw new CliException(ExitCode.Precondition, $"{store.Place} has no cluster backup with the id {id}.");
 
     private static Option<string?> To() => new("--to")
     {

@@ -17,6 +17,10 @@ internal sealed class KeyspaceLoginOption : Option<string[]>
         HelpName = "keyspace=name[:password]";
     }
 
+    /// <summary>The keyspaces that have a login.</summary>
+    public IEnumerable<string> Keyspaces(ParseResult parsed) =>
+        (parsed.GetValue(this) ?? []).Select(static text => text.Split('=')[0]);
+
     /// <summary>Returns a function that gives the access to a keyspace.</summary>
     /// <exception cref="CliException">A value is malformed.</exception>
     public Func<string, EndpointAccess> Access(ParseResult parsed, EndpointsOption endpoints)
@@ -31,7 +35,10 @@ internal sealed class KeyspaceLoginOption : Option<string[]>
                 throw new CliException(ExitCode.Usage, $"{Name} must be KEYSPACE=USER or KEYSPACE=USER:PASSWORD.");
             }
 
-            logins[keyspace] = PasswordInput.UserOf(Name, login, null);
+            if (!logins.TryAdd(keyspace, PasswordInput.UserOf(Name, login, null)))
+            {
+                throw new CliException(ExitCode.Usage, $"{Name} names keyspace {keyspace} twice.");
+            }
         }
 
         return keyspace =>

@@ -19,7 +19,8 @@ internal static class UsageErrors
 
         // A wrong option causes most other errors. Its value is not shown, because it may be a password.
         string[] words = [.. args.TakeWhile(static word => word != "--")];
-        string[] problems = [.. UnknownOptions(parsed, words), .. MisplacedValues(parsed, words), .. EarlyKeys(parsed)];
+        string[] problems =
+            [.. UnknownOptions(parsed, words), .. MisplacedValues(parsed, words), .. EarlyOptions(parsed)];
         if (problems.Length > 0) { return problems; }
         if (parsed.UnmatchedTokens is not [string word, ..]) { return [.. parsed.Errors.Select(Explain)]; }
         return command.Subcommands.Count > 0
@@ -134,7 +135,7 @@ internal static class UsageErrors
     }
 
     // The parser gives the key in "backup --backup-key-file k export" to "backup", so "export" would write plaintext.
-    private static IEnumerable<string> EarlyKeys(ParseResult parsed)
+    private static IEnumerable<string> EarlyOptions(ParseResult parsed)
     {
         Command command = parsed.CommandResult.Command;
         for (SymbolResult? above = parsed.CommandResult.Parent; above is CommandResult parent; above = parent.Parent)
@@ -142,10 +143,12 @@ internal static class UsageErrors
             foreach (OptionResult given in parent.Children.OfType<OptionResult>())
             {
                 string flag = given.Option.Name;
-                if (given.Implicit || !flag.StartsWith(BackupKeys.Flag, StringComparison.Ordinal)) { continue; }
+                if (given.Implicit || parent.Command is not Verb) { continue; }
                 yield return OptionsOf(command).Contains(flag)
                     ? $"{flag} must follow the command '{command.Name}'."
-                    : $"The command '{command.Name}' does not take {flag}. For a schedule, give it to the members.";
+                    : flag.StartsWith(BackupKeys.Flag, StringComparison.Ordinal)
+                        ? $"The command '{command.Name}' does not take {flag}. For a schedule, give it to the members."
+                        : $"The command '{command.Name}' does not take {flag}.";
             }
         }
     }
