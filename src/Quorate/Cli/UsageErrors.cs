@@ -143,7 +143,7 @@ internal static class UsageErrors
             foreach (OptionResult given in parent.Children.OfType<OptionResult>())
             {
                 string flag = given.Option.Name;
-                if (given.Implicit || parent.Command is not Verb) { continue; }
+                if (given.Implicit || given.Option.Recursive || parent.Command is not Verb) { continue; }
                 yield return OptionsOf(command).Contains(flag)
                     ? $"{flag} must follow the command '{command.Name}'."
                     : flag.StartsWith(BackupKeys.Flag, StringComparison.Ordinal)

@@ -207,7 +207,7 @@ public sealed class PackTests : IDisposable
         }
 
         // These rows are no records of etcd, which the header claims.
-        var strict = new PackVerifier(_bucket, new(_bucket), new(Catalog.KeyValue));
+        var strict = new PackVerifier(_bucket, new(_bucket), new Catalog());
         CorruptFileException malformed = await Assert.ThrowsAsync<CorruptFileException>(
             () => strict.VerifyAsync(backups[0], backups[0].Keyspaces[0], static _ => { }, Stop));
         Assert.Contains("is malformed", malformed.Message, StringComparison.Ordinal);
