@@ -28,6 +28,9 @@ internal interface IBackupSource
     /// <summary>Begins to compare a keyspace with an earlier backup. Returns null if it can only be dumped.</summary>
     IRowSource? Compare(KeyspaceSettings keyspace, CancellationToken stop) => null;
 
+    /// <summary>Names the damaged data that the last dump of a keyspace has left out.</summary>
+    IEnumerable<string> SkippedIn(KeyspaceSettings keyspace) => [];
+
     /// <summary>Writes the full dump of a keyspace, shard after shard, without a SHA-256 behind it.</summary>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="attempt">Counts from 0, so that the source can ask another member each time.</param>

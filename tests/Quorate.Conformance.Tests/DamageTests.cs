@@ -127,7 +127,7 @@ public sealed class DamageTests(StoppedNode node) : IClassFixture<StoppedNode>
         copy.Server.WaitUntilReady();
         using (var client = new KeyValues(copy.Server))
         {
-            // One table more, and no fourth: a compaction, which reads everything, would stop the node before we read.
+            // One table more, and no fourth: a compaction would meet the damage before we read.
             string filler = new('x', 480); // A longer value would go to a value file.
             for (int i = 1; i <= 60; i++) { await client.PutAsync(KeyValues.Key("bulk/", i), i + filler); }
         }

@@ -46,7 +46,10 @@ internal sealed class BackupAdmin(ServedKeyspace served)
     {
         StreamRead read = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
         if (read.Request is not SnapshotRequest request) { return read.Error ?? RpcErrors.CutShort; }
-        if (request.Pinned is { } pinned) { return await SendPinned(stream, pinned, call).ConfigureAwait(false); }
+        if (request.Pinned is { } pinned)
+        {
+            return await SendPinned(stream, pinned, call, request.SkipDamaged).ConfigureAwait(false);
+        }
 
         // The commands of release 4 make the check without announcing it. Older ones send the same bytes.
         if (!request.ChecksEncryption && !request.ShardByShard && !call.IsOwnClient
@@ -174,7 +177,8 @@ internal sealed class BackupAdmin(ServedKeyspace served)
     }
 
     // The caller administers this keyspace, and may read no other one that the same pin holds.
-    private async ValueTask<RpcError?> SendPinned(IRpcStream stream, PinnedKeyspace pinned, RpcCall call)
+    private async ValueTask<RpcError?> SendPinned(
+        IRpcStream stream, PinnedKeyspace pinned, RpcCall call, bool skipsDamage = false)
     {
         RpcError? denied = await served.RequireRoot(call, allowedOnLearner: true).ConfigureAwait(false);
         if (denied is not null) { return denied; }
@@ -185,6 +189,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
         }
 
         using var sha = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        var last = new SnapshotResponse { OneMoment = true };
         for (int i = 0; i < pinned.Shards.Count; i++)
         {
             (var shard, var member) = (new ShardId(pinned.Shards[i]), new NodeId(pinned.Members[i]));
@@ -199,10 +204,15 @@ internal sealed class BackupAdmin(ServedKeyspace served)
 
             if (door.Pins.Take(pinned.Pin, shard) is not { } own) { return NotPinned; }
             using IReadView view = own.View;
-            await Send(stream, view, own.Header, sha, call, chunks: null).ConfigureAwait(false);
+            DumpContent content = served.Kinds.Find(served.Machine)!.Dumps;
+            DumpSalvage? salvage = skipsDamage
+                ? await Task.Run(() => DumpSalvage.Of(view, own.Header, content), call.Stop).ConfigureAwait(false)
+                : null;
+            await Send(stream, view, own.Header, sha, call, chunks: null, salvage).ConfigureAwait(false);
+            last.Skipped.Add(salvage?.ListLosses() ?? []);
         }
 
-        return await SendHash(stream, sha, new() { OneMoment = true }, call).ConfigureAwait(false);
+        return await SendHash(stream, sha, last, call).ConfigureAwait(false);
     }
 
     private static RpcError Refusal(RpcError cause) => cause with
@@ -274,12 +284,13 @@ internal sealed class BackupAdmin(ServedKeyspace served)
     }
 
     private async ValueTask Send(
-        IRpcStream stream, IReadView view, DumpHeader header, IncrementalHash sha, RpcCall call, ChunkHold? chunks)
+        IRpcStream stream, IReadView view, DumpHeader header, IncrementalHash sha, RpcCall call, ChunkHold? chunks,
+        DumpSalvage? salvage = null)
     {
         MachineKind kind = served.Kinds.Find(served.Machine)!;
         IChunkLayout? layout = chunks is null ? null : kind.Dumps.Chunks;
-        long left = await Measure(view, header, layout, call.Stop).ConfigureAwait(false);
-        using var writer = new DumpWriter(view, header, kind) { Embeds = layout };
+        long left = await Measure(view, header, layout, salvage, call.Stop).ConfigureAwait(false);
+        using var writer = new DumpWriter(view, header, kind, salvage) { Embeds = layout };
         var frame = new ByteWriter(128 * 1024);
         while (writer.MoveNext(frame))
         {
@@ -319,9 +330,10 @@ internal sealed class BackupAdmin(ServedKeyspace served)
     }
 
     private async ValueTask<long> Measure(
-        IReadView view, DumpHeader header, IChunkLayout? layout, CancellationToken stop)
+        IReadView view, DumpHeader header, IChunkLayout? layout, DumpSalvage? salvage, CancellationToken stop)
     {
-        using var measured = new DumpWriter(view, header, served.Kinds.Find(served.Machine)!) { Embeds = layout };
+        MachineKind kind = served.Kinds.Find(served.Machine)!;
+        using var measured = new DumpWriter(view, header, kind, salvage) { Embeds = layout };
         var frame = new ByteWriter(128 * 1024);
         long all = 0;
         await _member.Memory.Turns.RunAsync(view, Step, stop).ConfigureAwait(false);

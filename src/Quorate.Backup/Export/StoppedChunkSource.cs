@@ -18,6 +18,7 @@ internal sealed class StoppedChunkSource(IFileSystem files, IChunkLayout layout)
         while (records.MoveNext())
         {
             stop.ThrowIfCancellationRequested();
+            if (!layout.MayHaveChunks(records.Key)) { continue; }
             if (!layout.ChunksOf(records.Key, records.Value).All(TryRead)) { return false; }
         }
 

@@ -20,12 +20,15 @@ internal sealed class StoppedMemberSource : IBackupSource
     private readonly IFileSystem _files;
     private readonly DirectoryOwner _owner;
     private readonly Catalog _catalog;
+    private readonly Dictionary<string, List<string>> _skipped = [];
 
     private StoppedMemberSource(StoppedNode node, IFileSystem files, DirectoryOwner owner, Catalog catalog) =>
         (_node, _files, _owner, _catalog) = (node, files, owner, catalog);
 
     /// <summary>True once <see cref="DescribeAsync"/> has found that no other member could know more.</summary>
     public bool IsOneMoment { get; private set; }
+
+    private bool SkipsDamage { get; init; }
 
     /// <summary>True if a path is a member's data directory.</summary>
     public static bool IsDataDirectory(string path) => path.Length > 0
@@ -35,7 +38,7 @@ internal sealed class StoppedMemberSource : IBackupSource
     /// <exception cref="CliException">It is no data directory, has no data, or is in use.</exception>
     public static async Task<BackupManifest> ExportAsync(
         string directory, MasterKeys? masters, IBackupStore store, Catalog catalog, IProgressLine progress,
-        CancellationToken stop)
+        bool skipsDamage, CancellationToken stop)
     {
         try
         {
@@ -57,9 +60,9 @@ internal sealed class StoppedMemberSource : IBackupSource
                 using var copy = DirectoryCopy.Of(directory, keys);
                 using var node = StoppedNode.Open(
                     files, copy.Files, ConfigOf(owner, catalog), static work => new ThreadFiber(work), Show,
-                    settlements);
+                    settlements, skipsDamage);
                 if (isFirst && (settlements = StoppedTransactions.Settlements(node)).Count > 0) { continue; }
-                var source = new StoppedMemberSource(node, files, owner, catalog);
+                var source = new StoppedMemberSource(node, files, owner, catalog) { SkipsDamage = skipsDamage };
                 string id = await BackupShelf.NextIdAsync(store, stop);
                 return await ClusterBackup.WriteAsync(source, store, id, BackupManifest.Exported, progress, [], stop);
             }
@@ -73,6 +76,15 @@ internal sealed class StoppedMemberSource : IBackupSource
         catch (WrongDataDirectoryException e)
         {
             throw new CliException(ExitCode.Precondition, $"Nothing was exported: {e.Message}", e);
+        }
+        catch (CorruptFileException e) when (!skipsDamage)
+        {
+            throw new CliException(
+                ExitCode.Integrity,
+                $"Nothing was exported: {e.Message}. "
+                + (e.LostData is { } lost
+                    ? $"Therefore {lost} cannot be read. {DumpSalvage.Advice("backup export")}."
+                    : "If that is a table or a value file, try 'quorate backup export --skip-damaged'."), e);
         }
 
         void Show(ShardId shard)
@@ -145,6 +157,7 @@ internal sealed class StoppedMemberSource : IBackupSource
                 }
 
                 replicas.Add(_node.Find(shard)!.Value);
+                isWhole &= replicas[^1].StoppedAfter is null;
                 if (!replicas[^1].HasLeft) { continue; }
                 notes.Add($"Keyspace {keyspace.Name} may be outdated: the member had been removed from {shard}.");
             }
@@ -180,12 +193,16 @@ internal sealed class StoppedMemberSource : IBackupSource
         _catalog.Find(keyspace.Kind)!.Dumps.Chunks is { } layout ? new StoppedChunkSource(_files, layout) : null;
 
     /// <inheritdoc/>
+    public IEnumerable<string> SkippedIn(KeyspaceSettings keyspace) => _skipped[keyspace.Name];
+
+    /// <inheritdoc/>
     public async Task DumpAsync(KeyspaceSettings keyspace, int attempt, Stream to, CancellationToken stop)
     {
         Keyspace found = Find(keyspace.Name);
         MachineKind kind = _catalog.Find(found.Machine)!;
         ImmutableArray<Part> parts = PartsOf(found);
         var frame = new ByteWriter(128 * 1024);
+        List<string> skipped = _skipped[keyspace.Name] = [];
         foreach ((int number, Part part) in parts.Index())
         {
             using IReadView? view = part.IsHeld ? _node.OpenView(part.Shard) : null;
@@ -202,8 +219,14 @@ internal sealed class StoppedMemberSource : IBackupSource
             if (part.Shard != ShardId.First) { header = header.Named(keyspace.Name); }
             KvRefusal refusal = view is null ? KvRefusal.None : kind.Dumps.Describe(view, ref header);
             Invariant.Holds(refusal == KvRefusal.None, $"a full dump was refused: {refusal}");
-            using DumpWriter writer = view is null ? new(header) : new(view, header, kind);
+            DumpSalvage? salvage = view is not null && SkipsDamage ? DumpSalvage.Of(view, header, kind.Dumps) : null;
+            using DumpWriter writer = view is null ? new(header) : new(view, header, kind, salvage);
             for (; writer.MoveNext(frame); frame.Clear()) { await to.WriteAsync(frame.WrittenMemory, stop); }
+            skipped.AddRange(salvage?.ListLosses() ?? []);
+            if (part.IsHeld && _node.Find(part.Shard)?.StoppedAfter is { } last)
+            {
+                skipped.Add($"the writes to {part.Shard} after log entry {last.Value}, which need damaged data");
+            }
         }
     }
 
@@ -232,7 +255,9 @@ internal sealed class StoppedMemberSource : IBackupSource
     {
         if (_catalog.Find(keyspace.Machine)?.Dumps is not { Chunks: { } layout } content) { return true; }
         using IReadView view = _node.OpenView(keyspace.Shard);
-        using IDumpRecords records = content.Records(view, new(_owner.Cluster.Value, 0, 1, 1, Program: ""));
+        var header = new DumpHeader(_owner.Cluster.Value, 0, 1, 1, Program: "");
+        DumpSalvage? salvage = SkipsDamage ? DumpSalvage.Of(view, header, content) : null;
+        using var records = new DumpedRecords(view, header, content, lower: default, upper: default, salvage);
         return new StoppedChunkSource(_files, layout).HasAll(records, stop);
     }
 

@@ -85,6 +85,10 @@ internal sealed record BackupManifest(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Together { get; init; }
 
+    /// <summary>True if damaged data was skipped. The notes name it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool LacksData { get; init; }
+
     /// <summary>No write in the backup is later than this time, in UTC; null if it was not recorded.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTime? Moment { get; init; }

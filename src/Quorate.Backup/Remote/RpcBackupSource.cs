@@ -23,6 +23,7 @@ internal sealed class RpcBackupSource(
 {
     private static readonly TimeSpan CallTime = TimeSpan.FromSeconds(10);
 
+    private readonly Dictionary<string, string[]> _skipped = [];
     private int _endpoint;
 
     /// <summary>Further keyspaces that must exist, with the flags that name them.</summary>
@@ -33,6 +34,12 @@ internal sealed class RpcBackupSource(
 
     /// <summary>True to write a dump of each keyspace, which shares no rows with other backups.</summary>
     public bool IsFull { get; init; }
+
+    /// <summary>True to leave out damaged rows. A comparison cannot, so each keyspace gets a dump.</summary>
+    public bool SkipsDamage { get; init; }
+
+    /// <inheritdoc/>
+    public IEnumerable<string> SkippedIn(KeyspaceSettings keyspace) => _skipped.GetValueOrDefault(keyspace.Name, []);
 
     /// <inheritdoc/>
     public bool StartsIncrements { get; init; }
@@ -141,7 +148,7 @@ internal sealed class RpcBackupSource(
         }
 
         // "Not found" means that the keyspace was deleted, which the writer finds out before its next attempt.
-        return e.Kind != FailureKind.Final || e.Status == StatusCode.NotFound
+        return (e.Kind != FailureKind.Final && e.Status != StatusCode.DataLoss) || e.Status == StatusCode.NotFound
             ? new BackupInterruptedException(e.Message, e)
             : new CliException(
                 CliException.CodeOf(e, isWrite: false), $"{refusal}: {e.Message}. No backup was written.", e);
@@ -158,7 +165,8 @@ internal sealed class RpcBackupSource(
             long minRevision = request.Pinned is not null
                 ? 0
                 : (await client.CallAsync(Rpcs.AuthStatus, new AuthStatusRequest(), CallTime, stop)).Header.Revision;
-            await ReceiveAsync(client, request, minRevision, to, stop);
+            request.SkipDamaged = SkipsDamage;
+            _skipped[keyspace.Name] = await ReceiveAsync(client, request, minRevision, to, stop);
         }
         catch (RpcFailure e)
         {
@@ -167,7 +175,8 @@ internal sealed class RpcBackupSource(
     }
 
     // The last message is the SHA-256 of all others, so each message is written only when the next one has arrived.
-    private async Task ReceiveAsync(
+    // Returns what the member has skipped.
+    private async Task<string[]> ReceiveAsync(
         RpcClient client, SnapshotRequest request, long minRevision, Stream to, CancellationToken stop)
     {
         await using RpcStream<SnapshotRequest, SnapshotResponse> stream =
@@ -185,9 +194,11 @@ internal sealed class RpcBackupSource(
         }
 
         using var sha = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        string[] skipped = [];
         for (; await stream.ReadAsync() is { } response; last = response.Blob)
         {
             if (response.MayBeStale) { throw new BackupInterruptedException("the member has no quorum"); }
+            skipped = [.. response.Skipped];
             sha.AppendData(last.Span);
             await to.WriteAsync(last.Memory, stop);
         }
@@ -196,6 +207,8 @@ internal sealed class RpcBackupSource(
         {
             throw new BackupInterruptedException("the data that arrived does not match the member's SHA-256");
         }
+
+        return skipped;
     }
 
     private static long RevisionOf(ByteString header)
@@ -225,7 +238,7 @@ internal sealed class RpcBackupSource(
             cluster.FetchAsync(keyspace, new() { Pinned = pinned[keyspace.Name] }, to, stop);
 
         public IRowSource? Compare(KeyspaceSettings keyspace, CancellationToken stop) =>
-            cluster.IsFull || pinned[keyspace.Name] is not { Comparable: true } views
+            cluster.IsFull || cluster.SkipsDamage || pinned[keyspace.Name] is not { Comparable: true } views
                 ? null
                 : new RpcRowSource(cluster.Connect(keyspace.Name), views, failure => Explain(failure, keyspace), stop)
                 {

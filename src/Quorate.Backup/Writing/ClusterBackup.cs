@@ -90,6 +90,13 @@ internal sealed class ClusterBackup
             done += keyspaces[i].Bytes;
         }
 
+        string[] losses =
+        [
+            .. keyspaces.SelectMany(
+                one => _source.SkippedIn(one.Settings),
+                static (one, lost) => $"Damaged data of keyspace {one.Settings.Name} was skipped: {lost}."),
+        ];
+        _notes.AddRange(losses);
         if (await _store.FindHostAsync(stop) == contents.Cluster)
         {
             _notes.Add(
@@ -104,6 +111,7 @@ internal sealed class ClusterBackup
         {
             Together = _source.IsOneMoment,
             Moment = moment,
+            LacksData = losses.Length > 0,
             AllowsPacks = allowsPacks,
             Key = _store.Keys.Current,
         };

@@ -128,6 +128,9 @@ internal sealed class MomentSource : IBackupSource, IAsyncDisposable
     /// <inheritdoc/>
     public IRowSource? Compare(KeyspaceSettings keyspace, CancellationToken stop) => _views!.Compare(keyspace, stop);
 
+    /// <inheritdoc/>
+    public IEnumerable<string> SkippedIn(KeyspaceSettings keyspace) => _cluster.SkippedIn(keyspace);
+
     /// <summary>Lets the cluster release the views and the chunks.</summary>
     public async ValueTask DisposeAsync()
     {

@@ -170,6 +170,9 @@ public sealed class CorruptFileException : IOException
     /// <summary>The damaged file.</summary>
     public string FilePath { get; }
 
+    /// <summary>Names the data that a dump could not read. It may quote a key, so the message leaves it out.</summary>
+    public string? LostData { get; init; }
+
     /// <summary>Where in the file.</summary>
     public long Offset { get; }
 

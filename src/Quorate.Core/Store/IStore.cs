@@ -109,6 +109,16 @@ public interface IReadView : IStoreReader, IDisposable
     /// <summary>True while much of what is looked up comes from the disk: then it pays to <see cref="IStoreReader.PrefetchFor"/> it.</summary>
     bool ReadsDisk => false;
 
+    /// <summary>Opens a cursor for one pass over much data. What it reads does not enter the store's cache.</summary>
+    /// <param name="lower">As in <see cref="IStoreReader.OpenCursor"/>.</param>
+    /// <param name="upper">As in <see cref="IStoreReader.OpenCursor"/>.</param>
+    /// <param name="skipped">
+    /// Null to fail at a damaged block. Otherwise a forward move passes over the block and reports its last key. The
+    /// cursor may then show rows that the block had overwritten or deleted.
+    /// </param>
+    ICursor OpenScan(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, Action<byte[]>? skipped) =>
+        OpenCursor(lower, upper);
+
     /// <summary>Replaces the notes that the store keeps in memory about the contents of key ranges.</summary>
     /// <param name="ranges">In ascending order, from the empty key on. Each range ends where the next begins.</param>
     void KeepNotes(IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges)

@@ -8,7 +8,11 @@ namespace Quorate.Replication;
 /// <param name="Unconfirmed">The applied entries that the node did not know to be committed.</param>
 /// <param name="HasLeft">True if the replica had been removed from its shard, so that its state may be old.</param>
 /// <param name="IsOnlyVoter">True if no other replica votes, so that this one has every committed entry.</param>
-public readonly record struct StoppedReplica(ulong Unconfirmed, bool HasLeft, bool IsOnlyVoter);
+public readonly record struct StoppedReplica(ulong Unconfirmed, bool HasLeft, bool IsOnlyVoter)
+{
+    /// <summary>The last entry in its state, if the next one needed damaged data; otherwise null.</summary>
+    public LogIndex? StoppedAfter { get; init; }
+}
 
 /// <summary>
 /// The state of a stopped node after every entry in its log. That includes the entries that the node did not know to be
@@ -35,11 +39,13 @@ public sealed class StoppedNode : IDisposable
     /// <param name="newFiber">Creates the fiber for a long command.</param>
     /// <param name="applying">Is called before each slice of a shard's log. It may throw to give up.</param>
     /// <param name="added">Entries to apply after the log, from <see cref="NextEntry"/> of an earlier opening.</param>
+    /// <param name="skipsDamage">True to end the replay of a shard before an entry that needs damaged data.</param>
     /// <exception cref="CorruptFileException">The log is damaged, or a table that an entry needs.</exception>
     public static StoppedNode Open(
         IFileSystem directory, IFileSystem copy, NodeConfig config, Func<Action, IFiber> newFiber,
-        Action<ShardId> applying, IReadOnlyDictionary<ShardId, LogEntry> added)
+        Action<ShardId> applying, IReadOnlyDictionary<ShardId, LogEntry> added, bool skipsDamage = false)
     {
+        if (skipsDamage) { config = config with { SliceBytes = 1 }; } // Only a whole slice becomes visible.
         ReplicaStore.CheckHasLog(directory, NodeCore.WalDirectory);
         WalRecovery log = WriteAheadLog.Read(directory, NodeCore.WalDirectory);
         ImmutableArray<RecoveredShard> committed =
@@ -58,7 +64,8 @@ public sealed class StoppedNode : IDisposable
             foreach (ShardId shard in stopped._node.Shards)
             {
                 stopped.Replay(
-                    stopped._node.FindAny(shard)!, known.GetValueOrDefault(shard), added.ContainsKey(shard), applying);
+                    stopped._node.FindAny(shard)!, known.GetValueOrDefault(shard), added.ContainsKey(shard), applying,
+                    skipsDamage);
             }
         }
         catch
@@ -102,30 +109,55 @@ public sealed class StoppedNode : IDisposable
             ? shard with { Entries = shard.Entries.Add(next) }
             : shard with { Released = new(new(next.Index.Value - 1), next.Term), Entries = [next] };
 
-    private void Replay(Replica replica, LogIndex knownCommit, bool hasAddedEntry, Action<ShardId> applying)
+    private void Replay(
+        Replica replica, LogIndex knownCommit, bool hasAddedEntry, Action<ShardId> applying, bool skipsDamage)
     {
         LogIndex confirmed = LogIndex.Max(knownCommit, replica.Applied);
         for (replica.CollectReady(); replica.HasCommitted; replica.CollectReady())
         {
             applying(replica.Shard);
             LogIndex before = replica.Applied;
-            replica.Loop.ApplySlice(replica, time: null);
-            RunJobs(withMerges: replica.Applied == before);
+            try
+            {
+                replica.Loop.ApplySlice(replica, time: null);
+                RunJobs(withMerges: replica.Applied == before);
+            }
+            catch (CorruptFileException damage) when (skipsDamage)
+            {
+                replica.NoteDamage(damage, canGoOn: false);
+                _replicas[replica.Shard] = new(Unconfirmed: 0, replica.IsTombstoned, IsOnlyVoter(replica))
+                {
+                    StoppedAfter = replica.Engine.Applied.Index,
+                };
+                return;
+            }
         }
 
         if (replica.IsBlank || replica.IsHalted || replica.Membership.Voters.IsEmpty) { return; }
         ulong logged = replica.Applied.Value - (hasAddedEntry ? 1UL : 0);
         _replicas[replica.Shard] = new(
-            logged - Math.Min(confirmed.Value, logged), replica.IsTombstoned,
-            IsOnlyVoter: !replica.IsTombstoned && replica.Membership.Voters.SequenceEqual([replica.Id]));
+            logged - Math.Min(confirmed.Value, logged), replica.IsTombstoned, IsOnlyVoter(replica));
     }
+
+    private static bool IsOnlyVoter(Replica replica) =>
+        !replica.IsTombstoned && replica.Membership.Voters.SequenceEqual([replica.Id]);
 
     // Flushes bound the memory. Merges could rewrite the whole store, so they run only if an entry may wait for them.
     private void RunJobs(bool withMerges)
     {
         while (_host.Jobs.Find(job => withMerges || !job.IsMerge) is { } job)
         {
-            job.Run();
+            try
+            {
+                job.Run();
+            }
+            catch (CorruptFileException damage)
+            {
+                _host.Jobs.Remove(job);
+                _node.SystemLoop.JobDone(job, damage);
+                throw;
+            }
+
             _host.Jobs.Remove(job);
             _node.SystemLoop.JobDone(job, failure: null);
         }

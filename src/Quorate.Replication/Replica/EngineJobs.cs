@@ -8,7 +8,10 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class EngineJobs(ShardLoop loop, Replica replica)
 {
+    private const int DamagePause = 60; // In election timeouts.
+
     private long _retryTick;
+    private long _mergeTick; // Until then a member without peers only flushes, because its merges meet damage.
 
     /// <summary>True while jobs wait for a later tick.</summary>
     public bool IsPostponed => _retryTick != 0;
@@ -21,13 +24,16 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
         StorageEngine engine = replica.Engine;
         try
         {
-            while (engine.NextJob() is { } job) { replica.Run(new Job(this, replica.Shard, engine, job)); }
+            while ((loop.Now < _mergeTick ? engine.NextJobWithoutMerges() : engine.NextJob()) is { } job)
+            {
+                replica.Run(new Job(this, replica.Shard, engine, job));
+            }
         }
         catch (CorruptFileException damage)
         {
             // To choose a compaction, the engine reads what its filter needs. Most callers would let the node stop.
             Postpone();
-            loop.FoundDamage(replica, damage, canGoOn: true);
+            MetDamage(damage);
         }
         catch (DiskException refusal) when (FileJob.IsSurvivable(refusal))
         {
@@ -50,6 +56,23 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
     }
 
     private void Postpone() => _retryTick = loop.Now + loop.Config.Raft.ElectionTicks;
+
+    // A member without peers cannot be repaired, so it keeps serving what it can read.
+    private void MetDamage(CorruptFileException damage)
+    {
+        bool isAvoided = replica.Engine.TryAvoid(damage);
+        if (loop.View.HasPeers)
+        {
+            loop.FoundDamage(replica, damage, canGoOn: true);
+            return;
+        }
+
+        if (!isAvoided) { _mergeTick = loop.Now + ((long)DamagePause * loop.Config.Raft.ElectionTicks); }
+        string effect = isAvoided ? "compactions leave the file as it is" : "compactions fail, so writes will stop";
+        loop.ReportAlarming(
+            replica.Shard, "storage-damaged",
+            $"reason=\"{damage.Message}\" next=\"{effect}; run 'quorate backup --all --skip-damaged'\"");
+    }
 
     private void Finished(StorageEngine engine, EngineJob job, Exception? failure)
     {
@@ -77,7 +100,7 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
         Postpone();
         if (failure is CorruptFileException damage)
         {
-            loop.FoundDamage(replica, damage, canGoOn: true);
+            MetDamage(damage);
             return;
         }
 

@@ -120,7 +120,12 @@ internal sealed class ServedKeyspace
 
         // A backup reads all groups. Of whose files it is, each knows itself.
         foreach (ShardId shard in Node.ShardsOfKeyspace(Shard)) { Node.Damaged(shard, damage); }
-        return RpcErrors.Corrupt;
+        bool isRepaired = Node.ShardsOfKeyspace(Shard).All(shard => Node.HoldersOf(shard).Count > 1);
+        return isRepaired || damage.LostData is not { } lost ? RpcErrors.Corrupt : RpcErrors.Corrupt with
+        {
+            Message = $"{lost} cannot be read, because a file of its only replica is damaged; "
+                + DumpSalvage.Advice("backup --all"),
+        };
     }
 
     /// <summary>Why this member refuses at once, whatever is asked; null if it does not.</summary>

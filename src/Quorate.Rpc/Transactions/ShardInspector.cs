@@ -92,7 +92,10 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
             Shard = request.Shard,
             Comparison = request.Question,
         };
-        if (request.Member == node.Node.Value) { await CompareHereAsync(question, answer, stop).ConfigureAwait(false); }
+        if (request.Member == node.Node.Value)
+        {
+            await CompareHereAsync(question, answer, isOwn: true, stop).ConfigureAwait(false);
+        }
         else
         {
             if (node.ShardCalls is not { } others) { return false; }
@@ -134,7 +137,10 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
                     Rest = to => GroupDump.SendAsync(node, pinned.View, pinned.Header, kind, to, stop),
                 };
             case ShardQuestion.Types.Action.Compare:
-                return new(RequestOutcome.Done, default) { Rest = to => CompareHereAsync(question, to, stop) };
+                return new(RequestOutcome.Done, default)
+                {
+                    Rest = to => CompareHereAsync(question, to, isOwn: false, stop),
+                };
             default:
                 return new(RequestOutcome.NoShard, default);
         }
@@ -153,10 +159,11 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
     };
 
     // It reads from disk, so it leaves the connection's thread. A last byte of 1 marks the answer as complete.
-    private Task CompareHereAsync(ShardQuestion question, IBufferWriter<byte> answer, CancellationToken stop) =>
-        Task.Run(() => answer.Write([TryCompare(question, answer) ? (byte)1 : (byte)0]), stop);
+    private Task CompareHereAsync(
+        ShardQuestion question, IBufferWriter<byte> answer, bool isOwn, CancellationToken stop) =>
+        Task.Run(() => answer.Write([TryCompare(question, answer, isOwn) ? (byte)1 : (byte)0]), stop);
 
-    private bool TryCompare(ShardQuestion question, IBufferWriter<byte> answer)
+    private bool TryCompare(ShardQuestion question, IBufferWriter<byte> answer, bool isOwn)
     {
         if (pins.Take(question.Pin, new(question.Shard)) is not { } pinned) { return false; }
         bool isKept = false;
@@ -166,6 +173,11 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
             pinned.Comparer.Answer(question.Comparison.Span, answer);
             isKept = question.Comparison.Span is not [(byte)CompareStep.End];
             return true;
+        }
+        catch (CorruptFileException damage) when (isOwn && node.HoldersOf(pinned.Header.Shard).Count <= 1)
+        {
+            node.Damaged(pinned.Header.Shard, damage);
+            throw; // Another attempt would read the same replica.
         }
         catch (Exception e) when (e is CorruptFileException or DiskException or InvalidDataException)
         {

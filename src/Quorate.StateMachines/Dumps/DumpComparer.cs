@@ -123,7 +123,7 @@ public sealed class DumpComparer(IReadView view, DumpHeader header, DumpContent 
     {
         _notes.Clear();
         long bytes = 0;
-        using IDumpRecords rows = content.Records(view, header);
+        using var rows = new DumpedRecords(view, header, content, lower: default, upper: default);
         while (bytes < MeasuredBytes && rows.MoveNext()) { bytes += rows.Key.Length + rows.Head.Length; }
         var to = new ByteWriter();
         to.VarInt(bytes);
@@ -159,7 +159,7 @@ public sealed class DumpComparer(IReadView view, DumpHeader header, DumpContent 
         {
             int last = next;
             while (last + 1 < ranges.Count && ranges[last].Upper.SequenceEqual(ranges[last + 1].Lower)) { last++; }
-            using IDumpRecords rows = content.Records(view, header, ranges[next].Lower, ranges[last].Upper);
+            using var rows = new DumpedRecords(view, header, content, ranges[next].Lower, ranges[last].Upper);
             segments.Advance(rows);
             while (next <= last)
             {
@@ -212,7 +212,7 @@ public sealed class DumpComparer(IReadView view, DumpHeader header, DumpContent 
 
         public long Bytes { get; private set; }
 
-        public void Advance(IDumpRecords rows)
+        public void Advance(DumpedRecords rows)
         {
             long before = rows.DependentRows;
             _hasRow = rows.MoveNext();
@@ -220,7 +220,7 @@ public sealed class DumpComparer(IReadView view, DumpHeader header, DumpContent 
         }
 
         // Writes the first segment of a range. A stable one changes only by writes to it. Null: it is indivisible.
-        public (byte[] Upper, UInt128 Digest, bool IsStable)? Write(IDumpRecords rows, AskedRange range)
+        public (byte[] Upper, UInt128 Digest, bool IsStable)? Write(DumpedRecords rows, AskedRange range)
         {
             (byte[] upper, bool isStable) = (range.Upper, !_hasPassedDependent);
             (_runStart, _runEnd) = (0, 0);
@@ -263,7 +263,7 @@ public sealed class DumpComparer(IReadView view, DumpHeader header, DumpContent 
         }
 
         // Returns the length of the row. Only a row that the backup lacks is read from its value file.
-        private long WriteRow(IDumpRecords rows, ulong[] known)
+        private long WriteRow(DumpedRecords rows, ulong[] known)
         {
             UInt128 fingerprint = RowHash.Of(rows.Key, rows.Head.Length, rows.ValueHash);
             RowHash.Write(_fingerprints, fingerprint);
@@ -282,7 +282,7 @@ public sealed class DumpComparer(IReadView view, DumpHeader header, DumpContent 
             return RowHash.LengthOf(fingerprint);
         }
 
-        private bool WriteChunks(IDumpRecords rows)
+        private bool WriteChunks(DumpedRecords rows)
         {
             if (layout?.MayHaveChunks(rows.Key) != true) { return false; }
             foreach (ExternalChunk chunk in layout.ChunksOf(rows.Key, rows.Value))

@@ -45,6 +45,12 @@ public abstract class DumpContent
     /// <summary>The feature level that a well-formed record needs, if that exceeds the level of its kind.</summary>
     public virtual int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => FeatureLevel.First;
 
+    /// <summary>
+    /// Describes a row whose value is damaged, from its key and from other rows. It gets any key of the store, and
+    /// returns null if clients have no name for it.
+    /// </summary>
+    public virtual LostRow? DescribeLoss(IStoreReader store, byte[] row) => null;
+
     /// <summary>True for a record that an import writes, but that a running shard derives by itself.</summary>
     public virtual bool IsDerived(ReadOnlySpan<byte> key) => false;
 }

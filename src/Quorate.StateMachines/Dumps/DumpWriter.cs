@@ -19,10 +19,11 @@ public sealed class DumpWriter : IDisposable
     /// <param name="view">The state. Kept until this is disposed.</param>
     /// <param name="header">As the kind's <see cref="DumpContent"/> has described it.</param>
     /// <param name="kind">The kind of the keyspace.</param>
-    public DumpWriter(IReadView view, DumpHeader header, MachineKind kind)
+    /// <param name="salvage">The damaged rows to pass over. Default: null, damage is an error.</param>
+    public DumpWriter(IReadView view, DumpHeader header, MachineKind kind, DumpSalvage? salvage = null)
     {
         Header = header;
-        _records = kind.Dumps.Records(view, header);
+        _records = new DumpedRecords(view, header, kind.Dumps, lower: default, upper: default, salvage);
     }
 
     /// <summary>Begins a dump without records, which stands in for a shard whose data is lost.</summary>

@@ -13,12 +13,17 @@ namespace Quorate.StateMachines;
 /// <param name="isOwnRow">Checks a row of the kind itself; null accepts all.</param>
 /// <param name="completeImport">Adapts the rows that an offline restore has written.</param>
 /// <param name="levelOf">Returns the feature level that a row needs.</param>
+/// <param name="describeLoss">Describes a damaged row.</param>
 internal sealed class RecordDumpContent(
     ISlotLayout? slots,
     Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>, bool>? isOwnRow = null,
     Action<IStoreWriter>? completeImport = null,
-    Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>, int>? levelOf = null) : DumpContent
+    Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>, int>? levelOf = null,
+    Func<IStoreReader, byte[], LostRow?>? describeLoss = null) : DumpContent
 {
+    /// <inheritdoc/>
+    public override LostRow? DescribeLoss(IStoreReader store, byte[] row) => describeLoss?.Invoke(store, row);
+
     /// <inheritdoc/>
     public override int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         RelayCursor.IsRow(key) ? FeatureLevel.BucketNotifications : levelOf?.Invoke(key, value) ?? FeatureLevel.First;

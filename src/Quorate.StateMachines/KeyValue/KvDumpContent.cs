@@ -71,6 +71,19 @@ public sealed class KvDumpContent : DumpContent
     /// <inheritdoc/>
     public override bool IsDerived(ReadOnlySpan<byte> key) => key[0] is ChangeKeys.Kind or Agenda;
 
+    /// <inheritdoc/>
+    /// <remarks>A deletion takes the place of a damaged version, so that no older one becomes current.</remarks>
+    public override LostRow? DescribeLoss(IStoreReader store, byte[] row)
+    {
+        if (!VersionKeys.IsVersion(row)) { return null; }
+        byte[] key = new byte[VersionKeys.UserKeyLength(VersionKeys.Prefix(row))];
+        VersionKeys.WriteUserKey(VersionKeys.Prefix(row), key);
+        return new($"key {LostRow.Quote(key)} at revision {VersionKeys.Revision(row)}")
+        {
+            StandIn = [VersionValue.Tombstone],
+        };
+    }
+
     private static bool IsOutcome(ReadOnlySpan<byte> key) =>
         key.StartsWith(TransactionRows.Outcomes)
         && key.Length == TransactionRows.Outcomes.Length + ClientOutcomes.IdBytes;

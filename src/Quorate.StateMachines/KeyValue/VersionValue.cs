@@ -8,7 +8,7 @@ namespace Quorate.StateMachines.KeyValue;
 /// </summary>
 internal readonly ref struct VersionValue
 {
-    private const byte Tombstone = 1;
+    public const byte Tombstone = 1;
 
     public bool IsTombstone { get; private init; }
 

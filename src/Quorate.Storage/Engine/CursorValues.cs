@@ -4,7 +4,8 @@ namespace Quorate.Storage.Engine;
 /// Reads the separated values of one cursor. The values of a stream follow each other in one file. The large values of
 /// neighboring keys lie in many files, each in key order, so the cursor reads ahead in each of those.
 /// </summary>
-internal sealed class CursorValues
+/// <param name="fillsCache">False if the values that it reads must not enter the block cache.</param>
+internal sealed class CursorValues(bool fillsCache)
 {
     private const int BulkAheadBytes = 256 * 1024;
     private const int LargeAheadBytes = 32 * 1024;
@@ -27,7 +28,9 @@ internal sealed class CursorValues
         {
             ValueFile file = table.FileOf(place);
             Block next = file.FindCached(place)
-                ?? (ReadsAlone(place) ? file.Load(place) : file.Cache(place, ReadStored(table, place)));
+                ?? (!fillsCache ? file.Unpack(place, ReadStored(table, place))
+                    : ReadsAlone(place) ? file.Load(place)
+                    : file.Cache(place, ReadStored(table, place)));
             _current?.Release();
             (_current, _place) = (next, place);
         }

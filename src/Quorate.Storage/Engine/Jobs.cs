@@ -121,13 +121,15 @@ internal sealed class CompactJob : EngineJob
 
     public Compaction Compaction { get; }
 
+    public ImmutableSortedSet<ulong> DamagedValueFiles { get; init; } = [];
+
     public TableOutputs Outputs { get; }
 
     public override void Run()
     {
         MergingCursor cursor = Compaction.OpenCursor(out KeyRanges ranges);
         Outputs.Ranges = ranges;
-        Outputs.Evacuated = ValueCollector.GatheredBy(Compaction, _context.Options);
+        Outputs.Evacuated = ValueCollector.GatheredBy(Compaction, _context.Options, DamagedValueFiles);
         ImmutableArray<TableFile> below = Compaction.Below;
         try
         {

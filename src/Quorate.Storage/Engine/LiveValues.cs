@@ -44,7 +44,8 @@ internal sealed class LiveValues
 
     // The sorted numbers of the files to empty, and their garbage. None unless one such part of all bytes is dead.
     // The sparsest counts whatever its size, and the others as long as at most maxLive bytes have to be copied.
-    public (ImmutableArray<ulong> Files, long Dead) Sparsest(int part, long minDead, long maxLive)
+    public (ImmutableArray<ulong> Files, long Dead) Sparsest(
+        int part, long minDead, long maxLive, ImmutableSortedSet<ulong> excluded)
     {
         if (DeadBytes < Math.Max(minDead, Bytes / part)) { return ([], 0); }
         var files = new List<ulong>();
@@ -52,8 +53,10 @@ internal sealed class LiveValues
         var sorted = _files.OrderByDescending(static one => 1000 * DeadOf(one.File, one.Live) / one.File.ValuesEnd);
         foreach ((ValueFile file, long live) in sorted)
         {
+            if (excluded.Contains(file.Number)) { continue; }
             maxLive -= live;
-            if (files.Count > 0 && (maxLive < 0 || DeadOf(file, live) < file.ValuesEnd / part)) { break; }
+            bool isSparse = DeadOf(file, live) >= file.ValuesEnd / part;
+            if (files.Count > 0 ? maxLive < 0 || !isSparse : !excluded.IsEmpty && !isSparse) { break; }
             files.Add(file.Number);
             dead += DeadOf(file, live);
         }

@@ -31,12 +31,14 @@ internal sealed class ReadState : Shared
     public TableSet Tables { get; }
 
     // A cursor as of a sequence number. It shows deleted and hidden rows too, and is right only within the bounds.
-    public MergingCursor OpenCursor(ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, DeadRuns? dead)
+    public MergingCursor OpenCursor(
+        ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, DeadRuns? dead,
+        BlockUse use = BlockUse.Scan, Action<byte[]>? skipped = null)
     {
         int first = dead is null ? 0 : 1;
         var sources = new SourceCursor[first + MemTables.Length + Tables.Runs.Length];
         if (dead is not null) { sources[0] = new DeadRunCursor(dead); }
-        Fill(sources.AsSpan(first), sequence, lower, upper, BlockUse.Scan);
+        Fill(sources.AsSpan(first), sequence, lower, upper, use, skipped);
         return new(sources, showsHidden: true);
     }
 
@@ -44,7 +46,7 @@ internal sealed class ReadState : Shared
     public MergingCursor OpenNewest(int runs, ulong sequence)
     {
         var sources = new SourceCursor[MemTables.Length + runs];
-        Fill(sources, sequence, default, default, BlockUse.Sample);
+        Fill(sources, sequence, default, default, BlockUse.Sample, skipped: null);
         return new(sources);
     }
 
@@ -72,7 +74,8 @@ internal sealed class ReadState : Shared
     }
 
     private void Fill(
-        Span<SourceCursor> sources, ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, BlockUse use)
+        Span<SourceCursor> sources, ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, BlockUse use,
+        Action<byte[]>? skipped)
     {
         for (int i = 0; i < MemTables.Length; i++)
         {
@@ -83,7 +86,9 @@ internal sealed class ReadState : Shared
         for (int run = 0; MemTables.Length + run < sources.Length; run++)
         {
             KeyRanges deleted = Tables.Ranges[run].Meet(lower, upper) ? Tables.Ranges[run] : KeyRanges.None;
-            sources[MemTables.Length + run] = new LevelCursor(Tables.Runs[run], use, deleted);
+            sources[MemTables.Length + run] = skipped is null
+                ? new LevelCursor(Tables.Runs[run], use, deleted)
+                : new SkippingCursor(Tables.Runs[run], use, deleted, skipped);
         }
     }
 }
@@ -144,6 +149,12 @@ internal sealed class ReadView(PointReaders readers) : IReadView
 
     public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
         new StoreCursor(State, _sequence, lower, upper, _dead, readers.Counter);
+
+    // A cursor that skips blocks must not tell other readers that no row lives there.
+    public ICursor OpenScan(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, Action<byte[]>? skipped) =>
+        new StoreCursor(
+            State, _sequence, lower, upper, skipped is null ? _dead : default, readers.Counter, BlockUse.Sample,
+            skipped);
 
     public void PrefetchFor(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from) => Reader.PrefetchFor(State, _sequence, prefix, from);
 

@@ -47,11 +47,21 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <summary>True if the disk is nearly full, or the last merge may have failed for that reason.</summary>
     public bool LacksSpace => _isShortOfSpace || _hasMergeFailed;
 
+    /// <inheritdoc cref="ValueCollector.Damaged"/>
+    public ImmutableSortedSet<ulong> DamagedValueFiles => _values.Damaged;
+
+    /// <inheritdoc cref="ValueCollector.Avoid"/>
+    public bool Avoid(ulong valueFile) => _values.Avoid(valueFile);
+
     /// <summary>Rows were deleted, or a filter may drop more than before.</summary>
     public void NoteGarbage() => _isWanted = true;
 
     /// <summary>Asks that the next full compaction leave no dead large value.</summary>
-    public void RequestErasure() => _isErasureWanted = true;
+    public void RequestErasure()
+    {
+        _isErasureWanted = true;
+        _values.ForgetDamage();
+    }
 
     /// <summary>A full compaction has ended. Large values are now collected as in an idle store.</summary>
     public void NoteFullCompaction(TableSet tables)

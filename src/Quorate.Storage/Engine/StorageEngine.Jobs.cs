@@ -118,6 +118,9 @@ public sealed partial class StorageEngine
     /// <summary>The same without merges: for who only wants in files what was written.</summary>
     public EngineJob? NextFlushJob() => _isDisposed ? null : NextFlush() ?? (EngineJob?)NextManifest();
 
+    /// <summary>As <see cref="NextFlushJob"/>, but it also deletes unused files.</summary>
+    public EngineJob? NextJobWithoutMerges() => _isDisposed ? null : NextFlushJob() ?? NextClean();
+
     /// <summary>Takes a finished job's result. Ask for <see cref="NextJob"/> afterwards.</summary>
     /// <param name="job">The job.</param>
     /// <param name="failed">
@@ -140,6 +143,14 @@ public sealed partial class StorageEngine
 
         job.ReleaseInputs();
     }
+
+    /// <summary>
+    /// Keeps later jobs from copying values out of a file in which a job has met damage. They then need not read it.
+    /// </summary>
+    /// <returns>False if that does not help, because the file is a table or was avoided already.</returns>
+    public bool TryAvoid(CorruptFileException damage) =>
+        _tables.Values.Files.FirstOrDefault(file => file.Path == damage.FilePath) is { } damaged
+        && _reclaimer.Avoid(damaged.Number);
 
     /// <summary>Pins the files of the flushed state. The log still has the entries after its position.</summary>
     public EngineCheckpoint OpenCheckpoint() => new Checkpoint(_context, _durable ?? _tables, _nextFile, Flushed);
@@ -232,7 +243,10 @@ public sealed partial class StorageEngine
         _compactAllRequested = false;
         if (compaction.ToLevel == 0) { Probes.MergedWithinLevel0.Hit(); }
         ref ulong next = ref (isBehindFlush ? ref _level0Next : ref _nextFile);
-        var job = new CompactJob(JobContext, _tables, compaction, filter, next, (int)reserved);
+        var job = new CompactJob(JobContext, _tables, compaction, filter, next, (int)reserved)
+        {
+            DamagedValueFiles = _reclaimer.DamagedValueFiles,
+        };
         next += reserved;
         if (compaction.ToLevel == 0 && _reclaimLevel == 0) { _reclaimBefore = Math.Max(_reclaimBefore, next); } // What was to go down is in the new files now.
         return job;

@@ -17,7 +17,7 @@ internal sealed class StoreCursor : ICursor
 
     public StoreCursor(
         ReadState state, ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, DeadRunHints dead,
-        ReadCounter? counter)
+        ReadCounter? counter, BlockUse use = BlockUse.Scan, Action<byte[]>? skipped = null)
     {
         _lower = lower.ToArray();
         _upper = upper.ToArray();
@@ -25,7 +25,7 @@ internal sealed class StoreCursor : ICursor
         DeadRuns? known = dead.Index?.RunsFor(dead, sequence);
         DeadRuns? runs = known?.Meet(lower, upper) == true ? known : null;
         if (runs is not null) { dead.Index?.Used(); }
-        _merged = state.OpenCursor(sequence, lower, upper, runs);
+        _merged = state.OpenCursor(sequence, lower, upper, runs, use, skipped);
         state.Acquire();
         _state = state;
     }

@@ -12,6 +12,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
     private TableFile? _table;
     private ReadAhead? _ahead;
     private CursorValues? _values;
+    private byte[]? _damagedEnd;
     private int _depth;
     private bool _isCut;
 
@@ -48,7 +49,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
     // Where the value is, unless it is elsewhere.
     public Block Block => _path[_depth].Block;
 
-    private CursorValues Values => _values ??= new();
+    private CursorValues Values => _values ??= new(fillsCache: use is BlockUse.Point or BlockUse.Scan);
 
     public TableCursor On(TableFile table)
     {
@@ -126,6 +127,14 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         _path[_depth].Previous();
         if (!_path[_depth].IsValid) { ToPreviousBlock(); }
         Clip();
+    }
+
+    /// <summary>Returns the last key of the block at which the last move failed, once; otherwise null.</summary>
+    public byte[]? TakeDamagedEnd()
+    {
+        byte[]? end = _damagedEnd;
+        _damagedEnd = null;
+        return end;
     }
 
     public ValuePlace ReadPointer(out ReadOnlySpan<byte> head) =>
@@ -262,8 +271,18 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
     {
         BlockHandle handle = HandleIn(level - 1);
         if (_path[level].BlockOffset == handle.Offset) { return; }
-        Block block = use == BlockUse.Pass && level == _depth ? _table!.ReadOn(handle, _ahead ??= new()) : _table!.ReadBlock(handle, use);
-        _path[level].Reset(block, _table.Path, handle.Offset);
+        try
+        {
+            Block block = use == BlockUse.Pass && level == _depth
+                ? _table!.ReadOn(handle, _ahead ??= new())
+                : _table!.ReadBlock(handle, use);
+            _path[level].Reset(block, _table.Path, handle.Offset);
+        }
+        catch (CorruptFileException)
+        {
+            _damagedEnd = _path[level - 1].Key.ToArray();
+            throw;
+        }
     }
 
     // What the index entry names that the cursor of a level stands on.

@@ -215,7 +215,7 @@ internal sealed class TableSet : Shared
 /// <param name="tables">The files.</param>
 /// <param name="use">What blocks are read for.</param>
 /// <param name="deleted">Ranges that hide what older sources have.</param>
-internal sealed class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRanges deleted) : SourceCursor
+internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRanges deleted) : SourceCursor
 {
     private readonly TableCursor _cursor = new(use);
     private int _at = -1;
@@ -291,6 +291,9 @@ internal sealed class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use
         _at = -1;
         _cursor.Release();
     }
+
+    /// <inheritdoc cref="TableCursor.TakeDamagedEnd"/>
+    protected byte[]? TakeDamagedEnd() => _cursor.TakeDamagedEnd();
 
     // A file may end, or begin, with a deleted range; of one that was cut perhaps nothing is left to be seen.
     private void PassEmptyForward()

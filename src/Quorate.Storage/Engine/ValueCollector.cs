@@ -18,15 +18,20 @@ internal sealed class ValueCollector(EngineOptions options)
     /// <summary>The sorted numbers of the files of the current round.</summary>
     public ImmutableArray<ulong> Files { get; private set; } = [];
 
+    /// <summary>The numbers of the files in which a job has met damage. No values are copied out of them.</summary>
+    public ImmutableSortedSet<ulong> Damaged { get; private set; } = [];
+
     /// <summary>
     /// Returns the sorted numbers of the files whose values a compaction gathers. This bounds the number of files, and
     /// that of the files that one table points into, which would otherwise grow with the store.
     /// </summary>
-    public static ImmutableArray<ulong> GatheredBy(Compaction compaction, EngineOptions options)
+    public static ImmutableArray<ulong> GatheredBy(
+        Compaction compaction, EngineOptions options, ImmutableSortedSet<ulong> damaged)
     {
         var uses = new SortedDictionary<ulong, ValueUse>();
         foreach (ValueUse use in compaction.Inputs.SelectMany(static table => table.Properties.Values))
         {
+            if (damaged.Contains(use.File)) { continue; }
             uses[use.File] = use with { Bytes = use.Bytes + uses.GetValueOrDefault(use.File).Bytes };
         }
 
@@ -73,7 +78,7 @@ internal sealed class ValueCollector(EngineOptions options)
         long room = RoundBytes(tables);
         foreach ((ValueFile file, long live) in tables.Values.WithGarbage)
         {
-            if (room <= 0 || _toErase.BinarySearch(file.Number) < 0) { continue; }
+            if (room <= 0 || Damaged.Contains(file.Number) || _toErase.BinarySearch(file.Number) < 0) { continue; }
             files.Add(file.Number);
             room -= live;
         }
@@ -86,6 +91,17 @@ internal sealed class ValueCollector(EngineOptions options)
     /// <summary>Ends the round, so that the next one can be smaller.</summary>
     public void Abandon() => Files = [];
 
+    /// <summary>Leaves a file alone from now on. Returns false if it was left alone already.</summary>
+    public bool Avoid(ulong file)
+    {
+        if (Damaged.Contains(file)) { return false; }
+        (Damaged, Files, _settled) = (Damaged.Add(file), [], null);
+        return true;
+    }
+
+    /// <summary>Tries the damaged files again, because their damaged values may be dead by now.</summary>
+    public void ForgetDamage() => (Damaged, _settled) = ([], null);
+
     private long RoundBytes(TableSet tables) => Math.Max(2L * options.FileBytes, tables.ValueBytes / RoundPart);
 
     // A round grows until it pays for the rewriting of its tables, which may hold many small rows. Where space is
@@ -96,7 +112,8 @@ internal sealed class ValueCollector(EngineOptions options)
         long maxLive = isShortOfSpace ? usual : Math.Max(usual, tables.ValueBytes);
         for (long live = isShortOfSpace ? options.FileBytes / 4 : usual; live < 2 * maxLive; live *= 2)
         {
-            (ImmutableArray<ulong> files, long dead) = tables.Values.Sparsest(part, options.MinGarbageBytes, live);
+            (ImmutableArray<ulong> files, long dead) =
+                tables.Values.Sparsest(part, options.MinGarbageBytes, live, Damaged);
             if (HoldersOf(tables, files).Sum(static holder => holder.Table.Bytes) / part <= dead) { return files; }
         }
 

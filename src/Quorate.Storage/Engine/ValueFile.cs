@@ -69,7 +69,10 @@ internal sealed class ValueFile : EngineFile
     }
 
     // Takes the verified bytes of a large value.
-    public Block Cache(ValuePlace place, ReadOnlySpan<byte> stored)
+    public Block Cache(ValuePlace place, ReadOnlySpan<byte> stored) => Keep(place, Unpack(place, stored));
+
+    // The same, but the cache does not get the value.
+    public Block Unpack(ValuePlace place, ReadOnlySpan<byte> stored)
     {
         Block block = _cache!.PoolFor(_cacheFile, place.Offset).Rent(ValueFormat.PrefixBytes + place.LargeLength);
         Span<byte> value = block.Span[ValueFormat.PrefixBytes..];
@@ -80,7 +83,7 @@ internal sealed class ValueFile : EngineFile
             throw new CorruptFileException(Path, place.Offset, "the value cannot be decompressed");
         }
 
-        return Keep(place, block);
+        return block;
     }
 
     // Starts the disk read of a value that a reader will ask for.

@@ -61,6 +61,7 @@ internal static class BackupCommand
             HelpName = "keyspace",
         };
         var logins = new KeyspaceLoginOption();
+        var skipDamaged = new SkipDamagedOption();
         var keyOptions = new BackupKeyOptions();
         Option<bool> unencrypted = BackupKeyOptions.AllowUnencrypted();
         EndpointsOption endpoints = Common.Endpoints();
@@ -75,7 +76,7 @@ internal static class BackupCommand
             "quorate backup verify ./backups")
         {
             to, all, together, incremental, full, inconsistent, every, only, exclude, logins, keyOptions, unencrypted,
-            endpoints, List(), Verify(), Prune(), Export(), ScheduleCommand.Create(),
+            skipDamaged, endpoints, List(), Verify(), Prune(), Export(), ScheduleCommand.Create(),
         };
         verb.SetAction(async (parsed, stop) =>
         {
@@ -111,6 +112,11 @@ internal static class BackupCommand
             {
                 throw new CliException(
                     ExitCode.Usage, "--incremental needs --all or --together, and cannot be combined with --full.");
+            }
+
+            if (parsed.GetValue(skipDamaged) && (!isCluster || pause is not null))
+            {
+                throw new CliException(ExitCode.Usage, "--skip-damaged needs --all, and cannot repeat with --every.");
             }
 
             BackupKeys keys = keyOptions.Read(parsed, Places.IsRemote(place) ? null : place);
@@ -168,6 +174,7 @@ internal static class BackupCommand
                     members, keyspace => access(keyspace) with { Tls = renewed }, DoorTable.Kinds.Catalog,
                     QuorumAdvice.FindLossAsync, excluded, named)
                 {
+                    SkipsDamage = parsed.GetValue(skipDamaged),
                     RefusesEncrypted = keys.Current is null && !allowsUnencrypted,
                     IsFull = parsed.GetValue(full),
                     StartsIncrements = parsed.GetValue(incremental),
@@ -235,6 +242,7 @@ internal static class BackupCommand
         BackupManifest backup = await write(progress);
         progress.Clear();
         ClusterBackupListing.Print(backup, console.Output, console.Error, suggestsIncrements);
+        SkipDamagedOption.DemandWhole(backup);
     }
 
     private static async Task DemandOneKeyspaceAsync(
@@ -264,6 +272,7 @@ internal static class BackupCommand
         Option<string?> to = To();
         var keyOptions = new BackupKeyOptions();
         var keys = new EncryptionKeyOptions();
+        var skipDamaged = new SkipDamagedOption();
         Option<bool> unencrypted = BackupKeyOptions.AllowUnencrypted();
         var verb = new Verb(
             "export",
@@ -272,7 +281,7 @@ internal static class BackupCommand
             + "running, 12 if its files are damaged.",
             "quorate backup export ./default.quorate --to ./backups")
         {
-            directory, to, keys.File, keys.Command, keyOptions, unencrypted,
+            directory, to, keys.File, keys.Command, keyOptions, unencrypted, skipDamaged,
         };
         verb.SetAction((parsed, _) => Interruptible.RunAsync(async stop =>
         {
@@ -303,9 +312,8 @@ internal static class BackupCommand
 
             using IBackupStore store = OpenForCluster(place, backupKeys);
             Catalog catalog = DoorTable.Kinds.Catalog;
-            await WriteAsync(
-                parsed, suggestsIncrements: false,
-                progress => StoppedMemberSource.ExportAsync(from, masters, store, catalog, progress, stop));
+            await WriteAsync(parsed, suggestsIncrements: false, progress => StoppedMemberSource.ExportAsync(
+                from, masters, store, catalog, progress, parsed.GetValue(skipDamaged), stop));
             return ExitCode.Ok;
         }));
         return verb;

@@ -50,7 +50,8 @@ internal static class ClusterBackupListing
         }
 
         PrintNotes(backup, error);
-        output.WriteLine($"Backup {backup.Id} is complete: {Summary(backup)}.");
+        output.WriteLine(
+            $"Backup {backup.Id} is {(backup.LacksData ? "INCOMPLETE" : "complete")}: {Summary(backup)}.");
     }
 
     /// <summary>Prints what the operator must know before relying on a backup.</summary>
@@ -214,6 +215,7 @@ internal static class ClusterBackupListing
                 + "of an acknowledged one.";
         }
 
+        if (backup.LacksData) { yield return "Warning: This backup is incomplete, because it skipped damaged data."; }
         foreach (string note in backup.Notes) { yield return $"Note: {TerminalText.Clean(note)}"; }
     }
 
@@ -273,6 +275,7 @@ internal static class ClusterBackupListing
         ["origin"] = backup.Origin,
         ["together"] = backup.Together,
         ["incremental"] = IsIncremental(backup),
+        ["lacksData"] = backup.LacksData,
         ["cluster"] = backup.Cluster,
         ["started"] = backup.Started.ToString("u", CultureInfo.InvariantCulture),
         ["asOf"] = BackupChoice.TimeOf(backup).ToString("u", CultureInfo.InvariantCulture),

@@ -245,7 +245,9 @@ internal sealed class RestoreCommand
         string directory, MasterKeys? masters, string place, ProgressLine progress, CancellationToken stop)
     {
         var store = new EncryptedBackupStore(new DirectoryBackupStore(place), BackupKeys.Temporary());
-        return new(store, await StoppedMemberSource.ExportAsync(directory, masters, store, _catalog, progress, stop));
+        BackupManifest backup = await StoppedMemberSource.ExportAsync(
+            directory, masters, store, _catalog, progress, skipsDamage: false, stop);
+        return new(store, backup);
     }
 
     private async Task RestoreOnlineAsync(

@@ -19,6 +19,8 @@ public sealed class ManualCoverageTests
         ("deploy.md", "Run as a drop-in replacement for etcd", 1, "It listens on etcd's fixed ports."),
         ("disaster-recovery.md", "Clones, outdated copies and second clusters", 1,
             "It gives up writes on purpose. IdentityInDoubtTests runs the command."),
+        ("disaster-recovery.md", "Rescue the data of a single member", 1,
+            "It needs a damaged disk. KindDamageTests runs both commands and the restore."),
         ("install.md", "Install the .NET tool", 1, "It installs a global tool. InstallTests covers the package."),
         ("install.md", "Build all release files", 1, "It builds the product, and touches no cluster."),
         ("kubernetes.md", "Install the chart", 1, Chart),

@@ -11,7 +11,9 @@ public static class AmqpKind
         new(8, "amqp", FeatureLevel.QueueKeyspaces, static (_, _) => new QueueMachine())
         {
             AccessRows = new AccessKeyRows(QueueQueries.AccessKeys),
-            Dumps = new RecordDumpContent(slots: null, DumpedRows.IsWellFormed, levelOf: DumpedRows.LevelOf),
+            Dumps = new RecordDumpContent(
+                slots: null, DumpedRows.IsWellFormed, levelOf: DumpedRows.LevelOf,
+                describeLoss: static (_, row) => DumpedRows.DescribeLoss(row)),
             Contents = "queues",
             WhyOneGroup = "a message reaches all of its queues in one log entry",
             RestoreWarning = "Messages keep their expiry times. Those whose TTL or SQS retention period (4 days by "

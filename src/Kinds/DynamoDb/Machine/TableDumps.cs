@@ -7,6 +7,7 @@ using Quorate.DynamoDb.Machine.Shards;
 using Quorate.DynamoDb.Machine.Sites;
 using Quorate.DynamoDb.Machine.Streams;
 using Quorate.DynamoDb.Machine.Tables;
+using Quorate.DynamoDb.Machine.Transactions;
 using Quorate.DynamoDb.Machine.Values;
 using Quorate.StateMachines;
 using Quorate.StateMachines.KeyValue;
@@ -26,6 +27,15 @@ internal sealed class TableDumps(ISlotLayout slots) : DumpContent
         SiteRows.CompleteRestore(store);
         store.Delete(SlotMarks.HeadRow); // A dump has no marks, so the shard marks its slots again.
     }
+
+    /// <inheritdoc/>
+    public override LostRow? DescribeLoss(IStoreReader store, byte[] row) => TableRows.KindOf(row) switch
+    {
+        RowKind.Item => new($"the item {LostRow.Quote(LockTitles.Of(store, row))}"),
+        RowKind.Index => new($"an index entry, {LostRow.Internal(row).Title}"),
+        RowKind.StreamRecord => new($"a stream record, {LostRow.Internal(row).Title}"),
+        _ => null,
+    };
 
     /// <inheritdoc/>
     public override KvRefusal Describe(IReadView view, ref DumpHeader header) => _rows.Describe(view, ref header);

@@ -19,7 +19,8 @@ public static class KafkaKind
         {
             AccessRows = new AclRows(),
             Dumps = new RecordDumpContent(
-                new ShardSlots(), DumpedRows.IsWellFormed, DumpedRows.CompleteRestore, DumpedRows.LevelOf),
+                new ShardSlots(), DumpedRows.IsWellFormed, DumpedRows.CompleteRestore, DumpedRows.LevelOf,
+                LockTitles.DescribeLoss),
             Slots = new ShardSlots(),
             LockTitle = LockTitles.Of,
             ShardedLevel = FeatureLevel.ShardedKafka,

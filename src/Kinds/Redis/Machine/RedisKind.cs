@@ -22,7 +22,8 @@ public static class RedisKind
         (shard, shared) => new RedisMachine(shared.KeyCache, listeners(shard)) { Budgets = budgets })
     {
         AccessRows = new AclRows(),
-        Dumps = new RecordDumpContent(new SlotLayout(), DumpedRows.IsWellFormed, levelOf: DumpedRows.LevelOf),
+        Dumps = new RecordDumpContent(
+            new SlotLayout(), DumpedRows.IsWellFormed, levelOf: DumpedRows.LevelOf, describeLoss: LostRows.Describe),
         Slots = new SlotLayout(),
         Journal = new Journal(),
         LimitMemory = MemoryLimit.Command,

@@ -192,6 +192,39 @@ public sealed class EngineDamageTests
     }
 
     [Fact]
+    public void A_scan_that_skips_damage_loses_only_the_damaged_block()
+    {
+        (SimDisk disk, _) = SmallEngine(tables: 2);
+        using var engine = StorageEngine.Open(disk, "shard", Small, EngineWorld.Keys);
+        using IReadView view = engine.OpenReadView();
+        List<string> all = Scan(skipped: null);
+        List<string> lost = [];
+        string path = Tables(disk)[0];
+        foreach (InspectedBlock block in TableInspector.Inspect(disk, path).Blocks.Take(2))
+        {
+            disk.FlipBit(path, block.Offset * 8);
+            Assert.Throws<CorruptFileException>(() => Scan(skipped: null));
+            List<string> ends = [];
+            string[] missing = [.. all.Except(Scan(last => ends.Add(EngineWorld.Text(last))))];
+            Assert.Equal([missing[^1]], ends);
+            Assert.InRange(missing.Length, 1, 8);
+            lost.AddRange(missing);
+            disk.FlipBit(path, block.Offset * 8);
+        }
+
+        Assert.Distinct(lost);
+        Assert.Equal(all, Scan(skipped: null));
+
+        List<string> Scan(Action<byte[]>? skipped)
+        {
+            List<string> keys = [];
+            using ICursor rows = view.OpenScan(default, default, skipped);
+            for (bool more = rows.SeekFirst(); more; more = rows.Next()) { keys.Add(EngineWorld.Text(rows.Key)); }
+            return keys;
+        }
+    }
+
+    [Fact]
     public void Random_bytes_are_never_a_manifest_and_never_crash_the_reader()
     {
         var random = new Prng(5);

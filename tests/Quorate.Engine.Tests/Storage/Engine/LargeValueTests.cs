@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Quorate.Checking.Disk;
 using Quorate.Core;
+using Quorate.StateMachines;
 using Quorate.Storage.Engine;
 using Xunit;
 
@@ -124,6 +125,27 @@ public sealed class LargeValueTests
         Fill(engine, 4000);
         Assert.Equal(4000, Scan(engine));
         Assert.InRange(_valueReads, 1, 4000 / 8);
+    }
+
+    [Fact]
+    public void A_dump_does_not_fill_the_cache()
+    {
+        var cache = new BlockCache(8 * 1024 * 1024);
+        using var engine = StorageEngine.Open(_disk, "s", Small, Keys, cache);
+        engine.Level = FeatureLevel.Newest;
+        Fill(engine, 500);
+        using IReadView view = engine.OpenReadView();
+        (long before, int count) = (cache.Bytes, 0);
+        var header = new DumpHeader(1, 0, 1, 1, Program: "");
+        using (var rows = new DumpedRecords(view, header, new RecordDumpContent(slots: null), default, default))
+        {
+            while (rows.MoveNext()) { count += rows.Value.Length / ValueBytes; }
+        }
+
+        Assert.InRange(count, 400, 500); // A dump omits the keys that belong to the host or the cluster.
+        Assert.Equal(before, cache.Bytes);
+        Scan(view);
+        Assert.InRange(cache.Bytes, 500 * ValueBytes, long.MaxValue);
     }
 
     [Fact]

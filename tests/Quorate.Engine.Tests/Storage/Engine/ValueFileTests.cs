@@ -88,6 +88,35 @@ public sealed class ValueFileTests
         Assert.Equal(path, damage.FilePath);
     }
 
+    // Most values die, so the engine wants to copy the others, of which one is damaged.
+    [Fact]
+    public void Jobs_leave_a_damaged_value_file_alone_after_one_failure()
+    {
+        var disk = new SimDisk();
+        using StorageEngine engine = Filled(disk, streams: 10, rows: 20);
+        string path = Values(disk).First(one => disk.ReadAll(one).AsSpan().IndexOf(Row(0, 0)) >= 0);
+        disk.FlipBit(path, disk.ReadAll(path).AsSpan().IndexOf(Row(0, 0)) * 8L);
+        engine.DeleteRange("s01"u8, "s10"u8);
+        Publish(engine);
+        engine.RequestReclaim();
+        int failures = 0;
+        for (int i = 0; engine.NextJob() is { } job; i++)
+        {
+            Assert.True(i < 1000, $"the engine has work for ever: {job.Name}");
+            Exception? failure = Record.Exception(job.Run);
+            engine.Complete(job, failed: failure is not null);
+            if (failure is null) { continue; }
+            Assert.True(engine.TryAvoid(Assert.IsType<CorruptFileException>(failure)));
+            engine.LookForGarbage(hasForgotten: false, isShortOfSpace: false);
+            failures++;
+        }
+
+        Assert.Equal(1, failures);
+        Assert.InRange(ValueBytes(disk), disk.ReadAll(path).Length, disk.ReadAll(path).Length + (60 * RowBytes));
+        Assert.Throws<CorruptFileException>(() => engine.TryGet(Key(0, 0), out _));
+        for (int row = 1; row < 20; row++) { Assert.True(engine.TryGet(Key(0, row), out _)); }
+    }
+
     // Goal: what a deleted range had in value files goes as soon as no view holds it, and nothing else does.
     [Fact]
     public void A_deleted_range_gives_its_space_back()

@@ -1,4 +1,6 @@
+using System.Buffers.Binary;
 using Quorate.Core;
+using Quorate.StateMachines;
 
 namespace Quorate.Amqp.Machine;
 
@@ -35,6 +37,14 @@ internal static class DumpedRows
 
     public static int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         NeedsFifthRelease((RowKind)key[0], value) ? FeatureLevel.FifthRelease : FeatureLevel.First;
+
+    /// <summary>Queues refer to a message and count it, so an empty one takes the place of a damaged one.</summary>
+    public static LostRow? DescribeLoss(byte[] row) => row is [(byte)RowKind.Body, ..]
+        ? new($"message {BinaryPrimitives.ReadInt64BigEndian(row.AsSpan(1))}, which is replaced by an empty one")
+        {
+            StandIn = new Message { RoutingKey = "quorate.damaged"u8, Properties = new([0, 0]) }.Encode(),
+        }
+        : null;
 
     private static bool NeedsFifthRelease(RowKind kind, ReadOnlySpan<byte> value) => kind switch
     {

@@ -2,19 +2,29 @@ using System.Buffers.Binary;
 using System.Text;
 using Quorate.Core;
 using Quorate.Kafka.Machine.Topics;
+using Quorate.StateMachines;
 
 namespace Quorate.Kafka.Machine.Commits;
 
-/// <summary>Names the locks of partitions and of committed offsets for people.</summary>
+/// <summary>Names the locks of partitions and of committed offsets, and damaged batches, for people.</summary>
 internal static class LockTitles
 {
     /// <summary>Returns the title of a lock in UTF-8. The lock's name may be cut.</summary>
     public static byte[] Of(IStoreReader store, byte[] name) =>
         Encoding.UTF8.GetBytes(name is [0, 0, _, _, _, _] ? OfPartition(store, name) : OfOffset(name));
 
-    private static string OfPartition(IStoreReader store, byte[] name)
+    /// <summary>Names a damaged batch. A dump without it has a gap, as after a compaction.</summary>
+    public static LostRow? DescribeLoss(IStoreReader store, byte[] row) => StreamRows.IsBatch(row)
+        ? new(
+            $"the batch that ends at offset {StreamRows.LastOffsetIn(row)} of "
+            + OfPartition(store, StreamRows.PartitionIn(row)!.Value))
+        : null;
+
+    private static string OfPartition(IStoreReader store, byte[] name) =>
+        OfPartition(store, BinaryPrimitives.ReadUInt32BigEndian(name.AsSpan(2)));
+
+    private static string OfPartition(IStoreReader store, uint number)
     {
-        uint number = BinaryPrimitives.ReadUInt32BigEndian(name.AsSpan(2));
         foreach ((string title, Topic topic) in StreamQueries.AllTopics(store))
         {
             if (topic.Partitions.IndexOf(number) is >= 0 and int place) { return $"topic {title}, partition {place}"; }

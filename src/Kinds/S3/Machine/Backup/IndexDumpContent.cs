@@ -36,6 +36,9 @@ internal sealed class IndexDumpContent : DumpContent
     /// <inheritdoc/>
     public override int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => IndexDump.LevelOf(key);
 
+    /// <inheritdoc/>
+    public override LostRow? DescribeLoss(IStoreReader store, byte[] row) => LostRows.Describe(store, row);
+
     private sealed class Needed(IReadView view, IDumpRecords rows) : IDumpRecords
     {
         public ReadOnlySpan<byte> Key => rows.Key;
