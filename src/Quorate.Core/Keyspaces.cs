@@ -12,7 +12,7 @@ public readonly record struct ReplicaPlace(ReplicaId Replica, NodeId Node);
 /// <param name="Source">The client's name for the backup, by which a repeated restore skips finished keyspaces.</param>
 public sealed record KeyspaceRestore(ulong Id, ulong Source)
 {
-    /// <summary>True if it has taken the place of an unused keyspace, which returns if it is canceled.</summary>
+    /// <summary>True if it has replaced an unused keyspace, whose name it keeps if it is canceled.</summary>
     public bool HasReplaced { get; init; }
 
     /// <summary>True once all shards are filled and clients can use the keyspace.</summary>

@@ -149,13 +149,16 @@ internal sealed class RestoreAdmin(
         }
         else if (Find(request.Name, request.Id) is { IsRestoring: true } keyspace)
         {
-            var end = new KvCommand.KeyspaceRestoreEnd(request.Name, request.Id, IsComplete: false);
+            // A server would create a missing keyspace of its port again, empty and open. So a restore that no client
+            // continues keeps the name, and the data is freed all the same.
+            KvCommand end = keyspace.Restore!.HasReplaced
+                ? new KvCommand.KeyspaceCreate(request.Name, QuotaBytes: 0)
+                {
+                    Machine = keyspace.Machine,
+                    Restore = new(request.Id == 1 ? 2UL : 1, Source: 0),
+                }
+                : new KvCommand.KeyspaceRestoreEnd(request.Name, request.Id, IsComplete: false);
             error = await ChangeMap(end, call).ConfigureAwait(false);
-            if (error is null && keyspace.Restore!.HasReplaced && served.Kinds.Find(request.Name) is { } kind)
-            {
-                var create = new KvCommand.KeyspaceCreate(request.Name, QuotaBytes: 0) { Machine = kind.Id };
-                error = await ChangeMap(create, call).ConfigureAwait(false);
-            }
         }
 
         return error is null ? Answer(new()) : error;

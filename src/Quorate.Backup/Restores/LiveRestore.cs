@@ -49,6 +49,9 @@ internal sealed record RestoreTarget(string Name)
     /// <summary>Identifies the backup. The list of keyspaces reports it afterwards.</summary>
     public ulong Source { get; init; }
 
+    /// <summary>The id of the restore, if <see cref="LiveRestore.ReserveAsync"/> has begun it.</summary>
+    public ulong? Id { get; init; }
+
     /// <summary>Counts from the creation of the target, so the keyspaces of a cluster backup wait only once.</summary>
     public EpochSpacing Spacing { get; } = new(MemberClock.Real);
 }
@@ -75,7 +78,7 @@ internal sealed class LiveRestore
     private static readonly TimeSpan PlacementTime = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
-    private readonly ulong _id = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)) | 1;
+    private readonly ulong _id;
     private readonly RpcClient _client;
     private readonly RestorePlan _plan;
     private readonly RestoreTarget _target;
@@ -91,10 +94,15 @@ internal sealed class LiveRestore
         CancellationToken stop)
     {
         (_client, _plan, _target, _timeout, _report, _stop) = (client, plan, target, timeout, report, stop);
+        _id = target.Id ?? (BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)) | 1);
         _progress = new(Shard: 0, Math.Max(1, plan.Groups.Length), Records: 0, Bytes: 0, IsFinishing: false);
     }
 
     private long Revision => _plan.Revision + Math.Min(_target.BumpRevision, long.MaxValue - _plan.Revision);
+
+    private string Unfinished =>
+        "If 'quorate keyspace list' marks the keyspace as restoring, it refuses clients until you repeat this "
+        + $"command, or cancel the restore with 'quorate keyspace delete {_target.Name} --yes'.";
 
     /// <summary>Throws what <see cref="RunAsync"/> would throw at its start, and changes nothing.</summary>
     public static async Task<RestoreResponse> CheckAsync(
@@ -133,7 +141,26 @@ internal sealed class LiveRestore
         }
     }
 
-    /// <summary>Restores a keyspace. After a failure it tries to remove what it has written.</summary>
+    /// <summary>Closes a keyspace to clients, and returns the target with which its restore continues.</summary>
+    public static async Task<RestoreTarget> ReserveAsync(
+        RpcClient client, RestorePlan plan, RestoreTarget target, TimeSpan timeout, CancellationToken stop)
+    {
+        var restore = new LiveRestore(client, plan, target, timeout, report: null, stop) { _hasReachedCluster = true };
+        try
+        {
+            await restore.BeginAsync(checkOnly: false);
+            return target with { Id = restore._id };
+        }
+        catch (RpcFailure e)
+        {
+            throw restore.Explain(e, restore.Unfinished);
+        }
+    }
+
+    /// <summary>
+    /// Restores a keyspace. After a failure it tries to remove what it has written. A keyspace that clients could
+    /// reach before stays closed to them.
+    /// </summary>
     /// <param name="client">A client of the default keyspace, with the rights of its root user.</param>
     /// <param name="plan">The source.</param>
     /// <param name="target">The keyspace.</param>
@@ -154,10 +181,8 @@ internal sealed class LiveRestore
         }
         catch (RpcFailure e)
         {
-            throw restore.Explain(e, await restore.CancelAsync()
-                ? "The restore was canceled, and nothing of it is left."
-                : "'quorate keyspace list' shows what is left. If the keyspace is marked as restoring, repeat this "
-                    + $"command, or cancel the restore with 'quorate keyspace delete {target.Name} --yes'.");
+            bool isCanceled = await restore.CancelAsync();
+            throw restore.Explain(e, (isCanceled ? "The restored data was deleted. " : "") + restore.Unfinished);
         }
         catch
         {
@@ -342,9 +367,10 @@ internal sealed class LiveRestore
         ? _hasReachedCluster
         : failure.Kind is FailureKind.NotNow or FailureKind.Unknown;
 
-    // Returns true if the cluster has confirmed it.
+    // Returns true if the cluster has confirmed it. A canceled restore of default would open that keyspace, empty.
     private async Task<bool> CancelAsync()
     {
+        if (_target.Name == KeyspaceRules.DefaultName) { return false; }
         try
         {
             var request = new RestoreCancelRequest { Name = _target.Name, Id = _id };

@@ -9,6 +9,7 @@ using Quorate.Node;
 using Quorate.Replication;
 using Quorate.Rpc;
 using Quorate.Rpc.Http2;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Etcd.Door;
@@ -195,7 +196,8 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
                 KvShortReply reply = KvQueries.Get(view, _buffers.Command.Written, _buffers.Reply);
                 bool mustWait = reply.IsLocked && _level.Kind == ReadKind.Linearizable;
                 isLarge = !mustWait && IsLarge(reply);
-                if (!isLarge && !mustWait)
+                bool isRefused = reply.Revision == 1 && KvQueries.AwaitsRestore(view, KvNeeds.Range(default, default));
+                if (!isLarge && !mustWait && !isRefused)
                 {
                     if (_call.Reads is { IsTold: true } wish) { _route.Served.Tell(wish, read.Served, reply.Revision); }
                     sending = Answer(reply);
@@ -208,7 +210,8 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
             view.GiveBack();
         }
 
-        // The key is locked; or users are asked for since a moment ago; or it is large, and what this node has seen it need not ask the others for again.
+        // The key is locked, a restore runs, or authentication has just been enabled. Or the value is large, and this
+        // member need not ask the others again for a state that it has seen.
         var request = new RangeRequest { Key = ByteString.CopyFrom(_buffers.Command.Written), Serializable = _isSerializable || isLarge };
         return Audit(AuditClass.Read).WatchAsync(request, _service.Range(request, _call));
     }

@@ -163,6 +163,7 @@ internal sealed class ServedKeyspace
     {
         if (Refusal(call, allowedOnLearner) is { } refusal) { return (null, refusal); }
         (ReadResult read, RpcError? error) = await Access.Open(level, call, needs).ConfigureAwait(false);
+        if (AwaitsRestore(read.View, needs)) { return (null, RpcErrors.Restoring); }
         if (level.Kind == ReadKind.Linearizable && IsLocked(read.View, needs))
         {
             (read, error) = await OpenUnlocked(call, needs).ConfigureAwait(false);
@@ -193,6 +194,21 @@ internal sealed class ServedKeyspace
         finally
         {
             if (isLocked) { view.Dispose(); }
+        }
+    }
+
+    // The same. Only the default keyspace can be reached during its restore.
+    private bool AwaitsRestore(IReadView? view, in KvNeeds needs)
+    {
+        if (view is null || !IsDefault) { return false; }
+        bool awaits = true;
+        try
+        {
+            return awaits = KvQueries.AwaitsRestore(view, needs);
+        }
+        finally
+        {
+            if (awaits) { view.Dispose(); }
         }
     }
 

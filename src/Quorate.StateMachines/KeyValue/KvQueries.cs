@@ -33,6 +33,10 @@ public static class KvQueries
         return changes.SeekLast() ? (ChangeKeys.Revision(changes.Key), ChangeKeys.Sub(changes.Key)) : null;
     }
 
+    /// <summary>True if a read asks for keys of a store that a restore is filling, and would find none.</summary>
+    public static bool AwaitsRestore(IStoreReader view, in KvNeeds read) =>
+        read.What is KvNeeds.Kind.Range or KvNeeds.Kind.Txn && CurrentRevision(view) == 1 && KvRestore.IsRunning(view);
+
     /// <summary>The alarms that are raised, by type and then by member.</summary>
     public static ImmutableArray<KvAlarm> Alarms(IStoreReader view) => AlarmStore.ReadAll(view);
 

@@ -85,6 +85,13 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
             pending[name] = (plan, await CheckAsync(plan, TargetOf(name, plan) with { Source = identity }, stop));
         }
 
+        // Clients must not find a keyspace empty while it waits for its turn, or after an interruption.
+        foreach (string name in pending.Keys.Where(present.ContainsKey).ToList())
+        {
+            (RestorePlan plan, RestoreTarget target) = pending[name];
+            pending[name] = (plan, await LiveRestore.ReserveAsync(client, plan, target, StepTime, stop));
+        }
+
         foreach (string name in keyspaces.Select(static one => one.Settings.Name))
         {
             if (pending.TryGetValue(name, out (RestorePlan Plan, RestoreTarget Target) step))

@@ -55,7 +55,7 @@ internal sealed class RestoreAccess(RpcClient client, TimeSpan timeout)
         if (present is { Restoring: false, RestoredFrom: not 0 }) { return false; }
 
         // The cluster has the backup's root, so its credentials continue those of the backup, even under another id.
-        if (check.Root != 0 && check.Root == plan.Root && present is not { Restoring: true }) { return false; }
+        if (check.Root != 0 && check.Root == plan.Root) { return false; }
         AuthUserListResponse list = await CallAsync(Rpcs.UserList, new(), stop);
 
         // A cluster that is started again with the same settings has the same id, but it has lost its users. If it

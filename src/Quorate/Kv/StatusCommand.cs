@@ -72,9 +72,9 @@ internal sealed record EndpointStatus(
             {
                 // Judged by a linearizable read of the users, which tells as much.
             }
-            catch (RpcFailure e) when (e.Status == StatusCode.FailedPrecondition && access.Keyspace is not null)
+            catch (RpcFailure e) when (e.Status == StatusCode.FailedPrecondition)
             {
-                // A keyspace of another kind has no keys here. Its alarms need a linearizable read too.
+                // The keyspace is of another kind, or is being restored. Its alarms need a linearizable read too.
                 await client.CallAsync(Rpcs.Alarm, new AlarmRequest(), timeout, cancellationToken);
             }
 

@@ -190,6 +190,40 @@ public sealed class KindRestoreTests
         }));
     }
 
+    // The backup vanishes when its first keyspace is finished, so the second one is canceled and the others wait.
+    [Fact]
+    public async Task An_interrupted_restore_of_a_cluster_serves_no_empty_keyspace()
+    {
+        await using var old = new KindCluster(Kinds, "a");
+        await old.CreateAsync();
+        Ledger[] ledgers = await Task.WhenAll(Kinds.Select(kind => KindChecks.WriteSmallAndLargeAsync(old, kind)));
+        string place = old.PathOf("backups");
+        await old.RunAsync("kv put k old", $"backup --all --full --to {place}");
+        await using var cluster = new KindCluster(Kinds, "r");
+        await cluster.CreateAsync();
+
+        using var output = new FirstLineWriter(() => Directory.Move(place, place + ".away"));
+        string[] restore = ["restore", place, "--endpoints", cluster.ClientUrl("r")];
+        Assert.NotEqual(0, await CommandLine.RunAsync(restore, output, TextWriter.Null));
+        Directory.Move(place + ".away", place);
+
+        await cluster.StartAsync(["r"]);
+        string list = await cluster.RunAsync("keyspace list");
+        Assert.Equal(Kinds.Length, list.Split(" restoring ").Length - 1); // One is finished, and default is not.
+        foreach (string command in (string[])["kv get k", "kv get k --prefix", "kv put k new"])
+        {
+            Assert.Contains("is being restored", (await cluster.TryRunAsync(command)).Output, StringComparison.Ordinal);
+        }
+
+        await cluster.RunAsync("health", $"restore {place}");
+        Assert.Contains("old", await cluster.RunAsync("kv get k"), StringComparison.Ordinal);
+        await Task.WhenAll(Kinds.Zip(ledgers, async (kind, ledger) =>
+        {
+            using KindConnection client = cluster.Connect(kind, "r");
+            await ledger.CheckAsync(client);
+        }));
+    }
+
     // The new cluster is locked from the start, and its doors have written to its unused keyspaces.
     [Fact]
     public async Task A_new_cluster_gets_its_keyspaces_and_then_the_users_of_default()
@@ -296,4 +330,13 @@ public sealed class KindRestoreTests
 
         Assert.Equal(shards + 1, keyspace.Groups);
     });
+
+    private sealed class FirstLineWriter(Action first) : StringWriter
+    {
+        public override void WriteLine(string? value)
+        {
+            if (GetStringBuilder().Length == 0) { first(); }
+            base.WriteLine(value);
+        }
+    }
 }
