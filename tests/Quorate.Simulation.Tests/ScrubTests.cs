@@ -22,6 +22,7 @@ public sealed class ScrubTests
         using var cluster = SimCluster.Start(5, options);
         cluster.Run(TimeSpan.FromSeconds(10), new RegisterWorkload());
         cluster.RunUntil(c => c.ReplicasAgree(), TimeSpan.FromSeconds(5));
+        cluster.RunTo(cluster.Now + 40_000_000); // The last search for overwritten rows reads tables too.
         SimNode node = cluster.Nodes.First(candidate => candidate != cluster.LeaderOf(shard));
         string file = node.Disk.Files().First(name => name.EndsWith(".sst", StringComparison.Ordinal));
         node.MarkDamaged(isInLog: false);

@@ -4,8 +4,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Decides when the engine returns the space of deleted rows, although nothing is written that would cause a merge. A
-/// pass surveys the store, flushes, purges tables, empties sparse value files, and repeats while the store shrinks.
+/// Decides when the engine returns the space of deleted and overwritten rows, although no merge is due. A pass surveys
+/// the store, flushes, purges tables, empties sparse value files, and repeats while the store shrinks.
 /// Value files with much garbage are also emptied outside a pass.
 /// </summary>
 internal sealed class Reclaimer(EngineOptions options)
@@ -15,6 +15,7 @@ internal sealed class Reclaimer(EngineOptions options)
     private const int IdlePart = 8;
     private const int MaxPart = 32;
     private const int SmallStoreFiles = 16;
+    private const int MaxLooksAfterPut = 32;
 
     private readonly Queue<ulong> _victims = [];
     private readonly ValueCollector _values = new(options);
@@ -22,6 +23,8 @@ internal sealed class Reclaimer(EngineOptions options)
     private LogIndex _flushThrough;
     private int _part = MaxPart;
     private long _surveyedBytes;
+    private long _puts; // Since the last pass began.
+    private long _suspectedBytes;
     private ulong _surveys;
     private bool _isWanted = true; // An earlier run may have left garbage.
     private bool _isShortOfSpace;
@@ -56,6 +59,9 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <summary>Rows were deleted, or a filter may drop more than before.</summary>
     public void NoteGarbage() => _isWanted = true;
 
+    /// <summary>A row was written, and may have replaced a larger one.</summary>
+    public void NotePut() => _puts++;
+
     /// <summary>Asks that the next full compaction leave no dead large value.</summary>
     public void RequestErasure()
     {
@@ -79,9 +85,15 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <summary>Begins a pass if there may be garbage.</summary>
     /// <param name="written">Bytes that were written since the last call.</param>
     /// <param name="stored">Bytes of files and memtables.</param>
+    /// <param name="records">The records in those.</param>
     /// <param name="isShortOfSpace">True if the disk is nearly full.</param>
-    public void Begin(long written, long stored, bool isShortOfSpace)
+    public void Begin(long written, long stored, long records, bool isShortOfSpace)
     {
+        // Each put may have replaced an average row. It counts again at every look, so even one leads to a pass.
+        long replaced = Math.Max(stored / Math.Max(1, records), 1 + (options.MinGarbageBytes / MaxLooksAfterPut));
+        _suspectedBytes += (long)Int128.Min(options.MinGarbageBytes, (Int128)_puts * replaced);
+        _isWanted |= _puts > 0 && _suspectedBytes >= options.MinGarbageBytes && written < options.MemTableBytes;
+
         // Under load, merges by size drop garbage anyway, and a purge would duplicate their work.
         bool isBusy = !isShortOfSpace && written >= options.MemTableBytes / 64;
         _part = isBusy ? (written >= options.MemTableBytes ? MinPart : 4)
@@ -96,7 +108,7 @@ internal sealed class Reclaimer(EngineOptions options)
         }
         else if (_step == Step.None && _isWanted)
         {
-            _isWanted = isBusy;
+            (_isWanted, _puts, _suspectedBytes) = (isBusy, 0, 0);
             if (stored >= options.MinGarbageBytes) { _step = Step.SurveyAll; }
         }
     }

@@ -61,8 +61,8 @@ public sealed partial class StorageEngine
     }
 
     /// <summary>
-    /// Starts to return the space of deleted rows, if there may be enough of them. The owner calls it every few seconds
-    /// and then asks for jobs.
+    /// Starts to return the space of deleted and overwritten rows, if there may be enough. The owner calls it every
+    /// few seconds and then asks for jobs.
     /// </summary>
     /// <param name="hasForgotten">True if the compaction filter drops more than it did at the last call.</param>
     /// <param name="isShortOfSpace">True if the disk is nearly full: less garbage is worth a rewrite then.</param>
@@ -70,7 +70,7 @@ public sealed partial class StorageEngine
     {
         if (_isDisposed) { return; }
         if (hasForgotten) { _reclaimer.NoteGarbage(); }
-        _reclaimer.Begin(_writtenBytes + ActiveBytes, DiskBytes + UnflushedBytes, isShortOfSpace);
+        _reclaimer.Begin(_writtenBytes + ActiveBytes, DiskBytes + UnflushedBytes, Records, isShortOfSpace);
         _writtenBytes = -ActiveBytes;
         _dead.Age();
     }

@@ -179,6 +179,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         Invariant.Holds(key.Length > 0, $"an empty key");
         _records?.Written(RecordCache.HashOf(key), _sequence + 1);
         _dead.Written(key);
+        if (key[0] != 0) { _reclaimer.NotePut(); } // The host writes its own small rows even when a shard is idle.
         WriteWatcher?.Invoke(key, key.Length + head.Length + tail.Length);
         _active.Stage(++_sequence, key, head, isTombstone: false, tail);
     }

@@ -98,6 +98,40 @@ public sealed class GarbageTests : IDisposable
         Assert.True(_engine.TryGet("2"u8, out _));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Overwritten_values_leave_the_disk(bool isBulk)
+    {
+        _engine.Dispose();
+        _engine = Open(isBulk);
+        Fill();
+        _engine.RequestReclaim();
+        Look();
+        Look();
+        for (int i = 0; i < Rows / 2; i++) { _engine.Put(Key(i), "done"u8); }
+        Publish();
+        Look();
+        Assert.InRange(_engine.DiskBytes, Rows * ValueBytes / 2, Rows * ValueBytes * 6 / 10);
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public void A_single_overwritten_value_among_small_rows_leaves_the_disk()
+    {
+        byte[] large = new byte[Rows * ValueBytes];
+        _random.Fill(large);
+        _engine.Put(Key(0), large);
+        for (int i = 1; i < 10 * Rows; i++) { _engine.Put(Key(i), "small"u8); }
+        Publish();
+        Look();
+        Look();
+        _engine.Put(Key(0), "done"u8);
+        Publish();
+        for (int i = 0; i < 16; i++) { Look(); }
+        Assert.InRange(_engine.DiskBytes, 0, large.Length / 4);
+    }
+
     [Fact]
     public void A_few_deletions_cause_no_write()
     {
