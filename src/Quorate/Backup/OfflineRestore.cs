@@ -95,7 +95,11 @@ internal sealed class OfflineRestore
         ProgressLine progress, CancellationToken stop)
     {
         var plans = new SortedDictionary<string, RestorePlan>(StringComparer.Ordinal);
-        if (backup is not null) { target.DemandUsable(); }
+        if (backup is not null)
+        {
+            RefuseUnusable(parsed, request, backup);
+            target.DemandUsable();
+        }
         else if (request.Source is not null)
         {
             plans[KeyspaceRules.DefaultName] = PlanDefault(parsed, request, catalog);
@@ -235,6 +239,20 @@ internal sealed class OfflineRestore
             yield return $"Note: keyspace {name} had a change topic. After the start, run "
                 + $"'quorate keyspace update {name} --changes on'.";
         }
+    }
+
+    private void RefuseUnusable(ParseResult parsed, RestoreRequest request, ChosenBackup backup)
+    {
+        if (parsed.GetValue(_asDefault))
+        {
+            throw new CliException(
+                ExitCode.Usage,
+                "--as-default applies to the backup of one keyspace, but the source has a whole cluster. Nothing was "
+                + "restored. Give that keyspace's file as the source, or restore it into a running cluster with "
+                + "--keyspace NAME --as default.");
+        }
+
+        if (request.Revision != 0) { _ = backup.Find(KeyspaceRules.DefaultName); }
     }
 
     private RestorePlan PlanDefault(ParseResult parsed, RestoreRequest request, Catalog catalog)

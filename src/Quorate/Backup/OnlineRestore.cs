@@ -85,6 +85,8 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
             pending[name] = (plan, await CheckAsync(plan, TargetOf(name, plan) with { Source = identity }, stop));
         }
 
+        RefuseUnusable([.. pending.Values.Select(static one => one.Plan)], isAll: pending.Count == keyspaces.Length);
+
         // Clients must not find a keyspace empty while it waits for its turn, or after an interruption.
         foreach (string name in pending.Keys.Where(present.ContainsKey).ToList())
         {
@@ -112,6 +114,7 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
     /// <param name="stop">Cancels the restore.</param>
     public async Task KeyspaceAsync(RestorePlan plan, string name, bool showsRecords, CancellationToken stop)
     {
+        RefuseUnusable([plan], isAll: true);
         RestoreTarget target = await CheckAsync(plan, TargetOf(name, plan), stop);
         await FillAsync(plan, target, showsRecords, stop);
         if (Revives(plan, target)) { Say(error, RestoreAccess.Warning); }
@@ -123,6 +126,17 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
     private static bool Revives(RestorePlan plan, RestoreTarget target) =>
         target.Login is null && plan is DumpRestorePlan && plan.Access.HasFlag(DumpedAccess.Credentials);
 
+    // A repeated restore may have applied an option to the keyspaces that it has finished.
+    private void RefuseUnusable(RestorePlan[] plans, bool isAll)
+    {
+        string? problem = BumpRevision > 0 && isAll && plans.All(static plan => plan.Kind != Catalog.KeyValue)
+            ? "--bump-revision and --mark-compacted apply only to etcd keyspaces, and none is being restored."
+            : Replicas is not (null or 1) && plans is [{ Sites: ["", ..] }] && isAll
+                ? "--replicas does not apply to an available keyspace without regions, whose sites have one replica."
+                : null;
+        if (problem is not null) { throw new CliException(ExitCode.Usage, $"{problem} Nothing was restored."); }
+    }
+
     // Changes nothing, and returns the target with the decision about its credentials.
     private async Task<RestoreTarget> CheckAsync(RestorePlan plan, RestoreTarget target, CancellationToken stop)
     {
@@ -130,6 +144,14 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
         if (target.Name == KeyspaceRules.DefaultName)
         {
             KeyspaceInfo? present = (await ListAsync(stop)).GetValueOrDefault(target.Name);
+            if (Replicas == 0 && present is { Copies: > 0 })
+            {
+                throw new CliException(
+                    ExitCode.Precondition,
+                    $"--replicas all cannot change default, which has {Count(present.Copies, "replica")} here. Nothing "
+                    + "was restored. Run 'quorate keyspace update default --replicas all' first.");
+            }
+
             _isRebuild = await _access.IsRebuildAsync(plan, present, answer, stop);
         }
 
@@ -183,6 +205,11 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
             + (plan.Sites.IsEmpty
                 ? $"{Count(Math.Max(1, plan.Groups.Length), "shard")}, {replicas}."
                 : $"{Count(plan.Sites.Length, "site")}."));
+        if (Replicas is not (null or 1) && plan.Sites is ["", ..])
+        {
+            Say(error, $"Note: --replicas does not apply to keyspace {target.Name}, whose sites have one replica.");
+        }
+
         if (!plan.Sites.IsEmpty
             && (await QuorumAdvice.FindStatusAsync(client, stop))?.Crowded.Contains(target.Name) == true)
         {

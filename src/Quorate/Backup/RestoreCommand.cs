@@ -12,6 +12,8 @@ namespace Quorate.Backup;
 /// <summary><c>quorate restore</c>, into a running cluster or into the data directory of a new member.</summary>
 internal sealed class RestoreCommand
 {
+    private const long MaxBump = long.MaxValue / 2; // Leaves room for the source's revisions, and for new ones.
+
     private readonly Argument<string?> _source = new("source")
     {
         Description = "A place with cluster backups, a directory with the backups of one keyspace, a Quorate or etcd "
@@ -159,6 +161,7 @@ internal sealed class RestoreCommand
         using var progress = new ProgressLine(error);
         bool isMember = request.Source is not null && StoppedMemberSource.IsDataDirectory(request.Source);
         if (isMember && asOf is not null) { throw AsOfOption.NoPlace(request.Source!); }
+        RefuseUnusable(parsed, request, target, isMember);
         if (isMember) { target?.DemandUsable(); }
         bool usesDirectory = target is not null || isMember;
         if (!usesDirectory && FirstGiven(parsed, [_encryption.File, _encryption.Command]) is not null)
@@ -217,7 +220,8 @@ internal sealed class RestoreCommand
     private IEnumerable<string> Problems(ParseResult parsed, Option? online)
     {
         long bump = parsed.GetValue(_bump);
-        if (bump < 0) { yield return $"--bump-revision is {bump}; it must be at least 0."; }
+        if (bump is < 0 or > MaxBump) { yield return $"--bump-revision is {bump}; it must be from 0 to {MaxBump}."; }
+        if (parsed.GetValue(_revision) < 0) { yield return "--revision must not be negative."; }
         if (bump > 0 != parsed.GetValue(_mark)) { yield return "--mark-compacted required if --bump-revision"; }
         if (parsed.GetValue(_asOf) is not null
             && FirstGiven(parsed, [_id, _revision, _offline.OtherSources]) is { } rival)
@@ -239,6 +243,25 @@ internal sealed class RestoreCommand
             yield return $"{option.Name} is '{name}'; a keyspace name has 1 to {KeyspaceRules.MaxNameLength} "
                 + "characters (a-z, 0-9, '.', '-' and '_') and starts with a letter or digit.";
         }
+    }
+
+    // These options belong to some kinds of source only.
+    private void RefuseUnusable(
+        ParseResult parsed, RestoreRequest request, OfflineRestore.Target? target, bool isMember)
+    {
+        string?[] sources = [request.Source, .. target?.Named.Select(static one => one.Source) ?? []];
+        string? problem =
+            parsed.GetValue(_id) is not null && (request.Source is null || isMember || File.Exists(request.Source))
+                ? "--backup selects one of the cluster backups in a place, but the source is no such place."
+            : request.SkipHash && !sources.Any(MayBeFile)
+                ? "--skip-hash-check applies only to a snapshot file, and no source is one."
+            : isMember && sources.Length == 1 && FirstGiven(parsed, _keys.Options) is { } key
+                ? $"{key.Name} decrypts backups, but the source is a data directory. Its key is {KeysFile.Flag}-file."
+            : null;
+        if (problem is not null) { throw new CliException(ExitCode.Usage, $"{problem} Nothing was restored."); }
+
+        static bool MayBeFile(string? source) =>
+            source is not null && !Directory.Exists(source) && !Places.IsRemote(source);
     }
 
     private async Task<ChosenBackup> ExportAsync(

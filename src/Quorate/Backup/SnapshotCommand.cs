@@ -72,6 +72,25 @@ internal static class SnapshotCommand
         return verb;
     }
 
+    // Other sources of a restore must not be reported as missing or damaged.
+    private static string Locate(string path)
+    {
+        if (Places.IsRemote(path) || Directory.Exists(path))
+        {
+            throw new CliException(
+                ExitCode.Usage,
+                $"{path} is no local file. To check the backups in a place, use 'quorate backup verify'.");
+        }
+
+        string file = PackedKeyspace.Locate(path);
+        return File.Exists(file) && DumpFile.KeyIdOf(file) is null && EtcdSnapshotFile.Claims(file)
+            ? throw new CliException(
+                ExitCode.Precondition,
+                $"{path} is a snapshot of etcd. Check it with 'etcdutl snapshot status'. 'quorate restore' verifies "
+                + "it too.")
+            : file;
+    }
+
     private static Verb Status()
     {
         var path = new Argument<string>("file") { Description = "The snapshot file." };
@@ -85,7 +104,7 @@ internal static class SnapshotCommand
         };
         verb.SetAction(parsed =>
         {
-            string file = PackedKeyspace.Locate(parsed.GetValue(path)!);
+            string file = Locate(parsed.GetValue(path)!);
             BackupKeys keys = keyOptions.Read(parsed);
             using DumpFile dump = PackedKeyspace.OpenFile(file, keys: keys);
             (DumpHeader header, ulong records) = dump.ReadToEnd(catalog: null);
