@@ -106,7 +106,7 @@ public sealed partial class ShardLoop
     internal void Reconsider(ShardId shard) => Note(() => _member.Reconciler.Note(shard));
 
     /// <summary>Asks for <see cref="NodeCore.Reclaim"/> of a shard that may be on another loop.</summary>
-    internal void Reclaim(ShardId shard) => Note(() => _member.Reclaim(shard));
+    internal void Reclaim(ShardId shard) => Note(() => _member.Reclaim(shard, ValueErasure.Large));
 
     /// <summary>The replica's <see cref="StandbyGate"/> waits until another shard has applied more.</summary>
     internal void AwaitOthers(ShardId shard) => Note(() => _member.Standby.Await(shard));

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Raft;
+using Quorate.Storage.Engine;
 
 namespace Quorate.Replication;
 
@@ -45,7 +46,8 @@ public sealed partial class NodeCore
     }
 
     /// <summary>Starts to free the disk space of what a shard's machine has forgotten, on this node.</summary>
-    public void Reclaim(ShardId shard) => SendTo(shard, static replica => replica.Reclaim(erasesValues: true));
+    public void Reclaim(ShardId shard, ValueErasure erasure = ValueErasure.All) =>
+        SendTo(shard, replica => replica.Reclaim(erasure));
 
     /// <summary>Campaigns for a shard soon, unless it has a leader by then.</summary>
     public void GoFirst(ShardId shard) => SendTo(shard, static replica => replica.GoFirst());

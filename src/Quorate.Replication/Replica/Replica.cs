@@ -729,10 +729,10 @@ internal sealed partial class Replica
     public void ResetForgotten() => _forgottenBefore = _machine.Forgotten;
 
     /// <summary>Starts to give back the space of all that the machine has forgotten.</summary>
-    public void Reclaim(bool erasesValues = false)
+    public void Reclaim(ValueErasure erasure = ValueErasure.None)
     {
         ResetForgotten();
-        _engine.RequestReclaim(erasesValues);
+        _engine.RequestReclaim(erasure);
         _jobs.StartAtNextTick();
         MarkDirty();
     }

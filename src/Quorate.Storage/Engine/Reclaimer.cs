@@ -32,7 +32,7 @@ internal sealed class Reclaimer(EngineOptions options)
     private bool _hasCollectionFailed;
     private bool _isCollecting; // The purge that was offered last empties value files.
     private bool _isThorough;
-    private bool _isErasureWanted;
+    private ValueErasure _erasure;
 
     private enum Step
     {
@@ -62,18 +62,19 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <summary>A row was written, and may have replaced a larger one.</summary>
     public void NotePut() => _puts++;
 
-    /// <summary>Asks that the next full compaction leave no dead large value.</summary>
-    public void RequestErasure()
+    /// <summary>Asks that the next full compaction leave no dead value of some class.</summary>
+    public void RequestErasure(ValueErasure erasure)
     {
-        _isErasureWanted = true;
+        if (erasure > _erasure) { _erasure = erasure; }
         _values.ForgetDamage();
     }
 
     /// <summary>A full compaction has ended. Large values are now collected as in an idle store.</summary>
     public void NoteFullCompaction(TableSet tables)
     {
-        if (_isErasureWanted && tables.HasLargeValues) { _values.MarkGarbage(tables); }
-        (_isThorough, _isErasureWanted) = (true, false);
+        bool erases = _erasure == ValueErasure.All || (_erasure == ValueErasure.Large && tables.HasLargeValues);
+        if (erases) { _values.MarkGarbage(tables); }
+        (_isThorough, _erasure) = (true, ValueErasure.None);
     }
 
     /// <summary>A merge has ended. If it lacked room, purges go first, because they need less.</summary>

@@ -52,10 +52,10 @@ public sealed partial class StorageEngine
     /// Asks for a flush of everything published, and then that all files be merged down, a few at a time, so that all is dropped that
     /// can be. Merges that are needed more come first, and free space is needed for some files only. Asked again, it starts anew.
     /// </summary>
-    /// <param name="erasesValues">True to rewrite every file with a dead large value too, whatever that costs.</param>
-    public void RequestReclaim(bool erasesValues = false)
+    /// <param name="erasure">The dead values that must leave the disk too.</param>
+    public void RequestReclaim(ValueErasure erasure = ValueErasure.None)
     {
-        if (erasesValues) { _reclaimer.RequestErasure(); }
+        if (erasure != ValueErasure.None) { _reclaimer.RequestErasure(erasure); }
         RequestFlush();
         _reclaimAfter = Applied.Index;
     }

@@ -133,7 +133,9 @@ internal sealed record EngineStep(string Name, string A = "", string B = "", int
             case "run-job": world.RunJob(N); return null;
             case "flush": world.Engine.RequestFlush(); return null;
             case "compact": world.Engine.RequestCompaction(); return null;
-            case "reclaim": world.Engine.RequestReclaim(world.Engine.Applied.Index.Value % 2 == 0); return null;
+            case "reclaim":
+                world.Engine.RequestReclaim((ValueErasure)(world.Engine.Applied.Index.Value % 3));
+                return null;
             case "fail-jobs": world.FailJobs(N); return null;
             case "settle": world.Settle(); return null;
             case "keep-records": world.Engine.KeepRecords(N == 3 << 14 ? 1 << 16 : N); return null;

@@ -195,7 +195,7 @@ public sealed class LargeValueTests
         Fill(engine, 1000);
         for (int key = 0; key < 1000; key += 50) { engine.Delete(Key(key)); }
         Publish(engine);
-        engine.RequestReclaim(erases);
+        engine.RequestReclaim(erases ? ValueErasure.Large : ValueErasure.None);
         Settle(engine);
         Assert.Equal((erases, 980), (engine.DeadValueBytes < ValueBytes, Scan(engine)));
     }

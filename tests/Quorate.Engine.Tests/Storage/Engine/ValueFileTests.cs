@@ -88,6 +88,21 @@ public sealed class ValueFileTests
         Assert.Equal(path, damage.FilePath);
     }
 
+    [Theory]
+    [InlineData(ValueErasure.Large)]
+    [InlineData(ValueErasure.All)]
+    public void Only_a_defragmentation_erases_a_single_deleted_value(ValueErasure erasure)
+    {
+        var disk = new SimDisk();
+        using StorageEngine engine = Filled(disk, streams: 10, rows: 20);
+        engine.Delete(Key(3, 3));
+        Publish(engine);
+        engine.RequestReclaim(erasure);
+        Settle(engine);
+        bool isOnDisk = Values(disk).Any(path => disk.ReadAll(path).AsSpan().IndexOf(Row(3, 3)) >= 0);
+        Assert.Equal((erasure != ValueErasure.All, 199), (isOnDisk, ReadAll(engine)));
+    }
+
     // Most values die, so the engine wants to copy the others, of which one is damaged.
     [Fact]
     public void Jobs_leave_a_damaged_value_file_alone_after_one_failure()
