@@ -2,6 +2,7 @@ using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Raft;
 using Quorate.Replication;
+using Quorate.StateMachines.KeyValue;
 using Xunit;
 
 namespace Quorate.Simulation.Tests;
@@ -158,6 +159,30 @@ public sealed class SleepTests
         cluster.RunUntil(AllSleep, within: TimeSpan.FromSeconds(20));
         foreach (SimNode node in cluster.Nodes) { node.Do(core => core.Reclaim(shard)); }
         cluster.RunUntil(static c => c.AllRest(), within: TimeSpan.FromSeconds(10));
+    }
+
+    // Only a flush lets the node's log drop the entries, and the memtable is far from full.
+    [Fact]
+    public void A_shard_at_rest_flushes_a_long_log()
+    {
+        var options = new SimOptions { Nodes = 1, FlushAsleepTicks = long.MaxValue, FlushEntries = 100_000 };
+        using var cluster = SimCluster.Start(
+            3, options with { Engine = options.Engine with { MemTableBytes = 8 * 1024 * 1024 } });
+        cluster.RunUntil(AllSleep, within: TimeSpan.FromSeconds(20));
+        SimNode node = cluster.Nodes.Single();
+        byte[] value = new byte[50_000];
+        new Prng(1).Fill(value);
+        for (byte key = 1; key <= 40; key++)
+        {
+            bool isDone = false;
+            var put = new KvCommand.Put(new[] { key }, value);
+            node.Do(core => SimCluster.Propose(core, put, _ => isDone = true));
+            cluster.RunUntil(_ => isDone, within: TimeSpan.FromSeconds(5));
+        }
+
+        cluster.RunUntil(
+            _ => node.Core!.StatusOf(ShardId.First)!.FlushedBytes > 30 * value.Length,
+            within: TimeSpan.FromSeconds(10));
     }
 
     // A restarted leader lacks the flushed entries and sends a snapshot. Its successor still has those entries.

@@ -40,6 +40,9 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
     /// <summary>True if the entries that are applied but not flushed take more memory than a memtable does.</summary>
     public bool IsFlushDue(LogIndex flushed) => UnflushedExceeds(flushed, _flushBytes);
 
+    /// <summary>True if they take so much that a shard at rest should not leave them in the node's log.</summary>
+    public bool IsWorthFlush(LogIndex flushed) => UnflushedExceeds(flushed, MinFlushBytes);
+
     /// <summary>True if they take so much that large commands must wait for the flush.</summary>
     public bool IsBacklogged(LogIndex flushed) => UnflushedExceeds(flushed, _flushBytes / 3 * 4);
 

@@ -5,13 +5,15 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Gives a replica's engine its turns for work that no write causes: it learns the dead runs that readers have found,
-/// and returns the space of deleted rows. It wakes no replica.
+/// and returns the space of deleted rows and of the log. It wakes no replica.
 /// </summary>
 internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine machine)
 {
     private const int ShortagePart = 5;
+    private const long RestingBytes = 64 * 1024; // Of entries between two looks: a shard with fewer is at rest.
 
     private long _lookedTick;
+    private long _appliedBytes;
     private long _forgotten;
 
     private bool IsShortOfSpace => loop.View.DiskNearlyFull || loop.View.Space == SpaceLevel.Scarce;
@@ -29,7 +31,8 @@ internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine
         engine.LearnDeadRuns();
         if (!IsDueWithin(0)) { return false; }
         engine.LookForGarbage(hasForgotten: machine.Forgotten != _forgotten, IsShortOfSpace);
-        (_lookedTick, _forgotten) = (loop.Age, machine.Forgotten);
+        if (replica.AppliedBytes - _appliedBytes < RestingBytes) { replica.FlushLongLog(); }
+        (_lookedTick, _forgotten, _appliedBytes) = (loop.Age, machine.Forgotten, replica.AppliedBytes);
         return true; // This also deletes the files that readers have released meanwhile.
     }
 }
