@@ -121,6 +121,16 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
             return RpcErrors.BadLeaderTransferee;
         }
 
+        // Such a member would hand the leadership back at once. This member's map may lack the end of that mode.
+        if (_node.PlacementMap?.TraitsOf(to) is { Mode: not MemberMode.Full }
+            && await records.CatchUp(call).ConfigureAwait(false) is null
+            && await safety.LocalAsync().ConfigureAwait(false) is { } facts
+            && facts.Placement.Nodes.FirstOrDefault(member => member.Node == to) is { } target
+            && ModeRules.AgainstReceiving(target, facts.NameOf(to)) is { } objection)
+        {
+            return RpcErrors.CannotMove(objection);
+        }
+
         // A transfer to the leader itself pins it.
         return await _node.HandOverAsync(_shard, to).ConfigureAwait(false)
             ? RpcResult.Of(new MoveLeaderResponse())

@@ -45,9 +45,13 @@ internal static class LeaveRules
 
             if (shard.Copies > others.Length)
             {
+                // A factor is odd. A keyspace without one keeps a replica on each of two members.
+                bool needsFactor = shard.Label.Length > 0 || keyspaces?.SiteOf(shard.Shard) is not null;
+                int largest = others.Length - 1 + (others.Length % 2);
+                string factor = others.Length == 2 && !needsFactor ? "all" : $"{largest}";
                 return $"{nameOf(shard.Shard)} needs {shard.Copies} replicas, but only {others.Length} members would "
-                    + "remain; add a member first, or lower the replication factor: quorate keyspace update NAME "
-                    + "--replicas N";
+                    + "remain; add a member first, or lower the replication factor: quorate keyspace update "
+                    + $"{nameOf(shard.Shard)} --replicas {factor}";
             }
 
             if (shard.Copies == 0 && 2 * others.Count(static member => member.IsHeard) <= others.Length)

@@ -84,11 +84,7 @@ internal static class MoveRules
     {
         null => $"{name} is not a member; quorate member list shows all members",
         { IsVoter: false } => $"{name} is a learner; promote it first: quorate member promote {name}",
-        { Mode: MemberMode.Leaving } =>
-            $"{name} is being drained; choose another member, or cancel the drain: quorate member undrain {name}",
-        { Mode: MemberMode.Maintenance } =>
-            $"{name} is in maintenance; choose another member, or end the maintenance: quorate member maintenance "
-            + $"{name} --end",
+        { Mode: not MemberMode.Full } member => ModeRules.AgainstReceiving(member, name),
         { IsHeard: false } or { Load: null } => $"{name} is unreachable; choose another member, or start it first",
         { Load: { TotalBytes: > 0 } load } when ((Int128)load.TotalBytes - load.FreeBytes + report.Held().GetValueOrDefault(shard).Bytes) * 100 / load.TotalBytes > report.Limits.FullPercent =>
             $"the disk of {name} would be more than {report.Limits.FullPercent}% full, so replicas would be moved away "

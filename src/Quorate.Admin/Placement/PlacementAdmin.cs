@@ -84,6 +84,13 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
             response.HoldReason = _node.HoldReason ?? "";
         }
 
+        if (request.CheckDrain != 0)
+        {
+            RpcError? objection =
+                await AgainstDrain(new(request.CheckDrain), isForced: false, call.Stop).ConfigureAwait(false);
+            response.DrainObjection = objection?.Message.Replace("etcdserver: ", "", StringComparison.Ordinal) ?? "";
+        }
+
         if (request.WithSafety) { PlacementAnswer.AddVerdict(response, facts); }
         return RpcResult.Of(response);
     }
@@ -95,38 +102,54 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
         bool hasValidDuration = mode == MemberMode.Maintenance
             ? request.Milliseconds is >= 1000 and <= MostMaintenance
             : request.Milliseconds == 0;
-        if (!isKnown || !hasValidDuration) { return RpcErrors.MemberMode; }
+        bool hasValidEnd = request.Ends.Length == 0 || (mode == MemberMode.Full && Modes.ContainsKey(request.Ends));
+        if (!isKnown || !hasValidDuration || !hasValidEnd) { return RpcErrors.MemberMode; }
         if (_node.Level < FeatureLevel.Copies)
         {
             return RpcErrors.NotEverywhere("draining and maintenance", FeatureLevel.Copies, _node.MemberLevels);
         }
 
-        if (mode == MemberMode.Leaving && _node.PlacementMap?.IsStandby(new(request.Id)) == true)
-        {
-            return RpcErrors.CannotLeave("a standby member needs no drain; remove it with quorate member remove");
-        }
+        if (await records.CatchUp(call).ConfigureAwait(false) is { } behind) { return behind; }
+        if (await safety.LocalAsync().ConfigureAwait(false) is not { } facts) { return RpcErrors.ClusterRecordsMove; }
+        var response = new MemberModeResponse { Header = served.ClusterHeader() };
 
-        if (mode == MemberMode.Leaving)
+        // The state machine refuses an unknown member.
+        if (facts.Placement.Nodes.FirstOrDefault(one => one.Node.Value == request.Id) is { } member)
         {
-            var member = new NodeId(request.Id);
-            ShardId[] volumes = request.Force || _node.IsConnectedTo(member) ? [] : safety.VolumesOn(member);
-            if (await safety.WithChunksAsync(volumes, call.Stop).ConfigureAwait(false) is not { } facts)
+            if (request.Ends.Length > 0 && member.Mode != MemberMode.Full && member.Mode != Modes[request.Ends])
             {
-                return RpcErrors.ClusterRecordsMove;
+                response.KeptMode = PlacementAnswer.WordOf(member.Mode);
+                return await served.RequireRoot(call, allowedOnLearner: false).ConfigureAwait(false)
+                    ?? RpcResult.Of(response);
             }
 
-            string? objection =
-                LeaveRules.Objection(facts.Placement, member, facts.KeyspaceOf, request.Force, _node.Keyspaces)
-                ?? LabelRules.AgainstLeaving(facts.Placement, member, _node.IsConnectedTo(member))
-                ?? ChunkSafety.AgainstDrain(facts, member);
-            if (objection is not null) { return RpcErrors.CannotLeave(objection); }
+            RpcError? objection = ModeRules.Objection(member, facts.NameOf(member.Node), mode) is { } reason
+                ? RpcErrors.CannotLeave(reason)
+                : mode == MemberMode.Leaving
+                    ? await AgainstDrain(member.Node, request.Force, call.Stop).ConfigureAwait(false)
+                    : null;
+            if (objection is not null) { return objection; }
+            response.Warnings.AddRange(ModeRules.Warnings(facts, member, mode));
         }
 
-        RpcResult result = await records.Propose(
-            new KvCommand.MemberSetMode(request.Id, mode, request.Milliseconds), call).ConfigureAwait(false);
-        return result.Error is not null
-            ? result
-            : RpcResult.Of(new MemberModeResponse { Header = served.ClusterHeader() });
+        long duration = request.ForShrink && mode == MemberMode.Leaving ? ModeRules.ShrinkMark : request.Milliseconds;
+        RpcResult result =
+            await records.Propose(new KvCommand.MemberSetMode(request.Id, mode, duration), call).ConfigureAwait(false);
+        return result.Error is not null ? result : RpcResult.Of(response);
+    }
+
+    private async ValueTask<RpcError?> AgainstDrain(NodeId member, bool isForced, CancellationToken stop)
+    {
+        ShardId[] volumes = isForced || _node.IsConnectedTo(member) ? [] : safety.VolumesOn(member);
+        if (await safety.WithChunksAsync(volumes, stop).ConfigureAwait(false) is not { } facts)
+        {
+            return RpcErrors.ClusterRecordsMove;
+        }
+
+        string? objection = LeaveRules.Objection(facts.Placement, member, facts.KeyspaceOf, isForced, _node.Keyspaces)
+            ?? LabelRules.AgainstLeaving(facts.Placement, member, _node.IsConnectedTo(member))
+            ?? ChunkSafety.AgainstDrain(facts, member);
+        return objection is null ? null : RpcErrors.CannotLeave(objection);
     }
 
     // The step is one like the planner's: it does nothing if the shard's places have changed since they were judged,

@@ -13,6 +13,9 @@ internal static class PlacementAnswer
     /// <summary>The words for <see cref="PlacementReason"/>.</summary>
     public static string WordOf(PlacementReason reason) => reason == PlacementReason.FullDisk ? "full-disk" : reason.ToString().ToLowerInvariant();
 
+    /// <summary>The word for a member's mode.</summary>
+    public static string WordOf(MemberMode mode) => mode.ToString().ToLowerInvariant();
+
     /// <summary>Adds the safety verdict to a filled response. Without facts, the verdict is unknown.</summary>
     public static void AddVerdict(PlacementStatusResponse response, SafetyFacts? facts)
     {
@@ -83,7 +86,9 @@ internal static class PlacementAnswer
         Zone = member.Traits.Zone,
         Labels = { member.Traits.Labels.All },
         Weight = member.Traits.Weight,
-        Mode = member.Mode.ToString().ToLowerInvariant(),
+        Mode = WordOf(member.Mode),
+        IsDrainedByOperator = member.Mode == MemberMode.Leaving && !ModeRules.IsShrinking(member, report),
+        IsSwitching = ModeRules.IsSwitching(member),
         ModeMilliseconds = member.Mode == MemberMode.Maintenance ? Math.Max(0, member.Traits.Until - report.Clock) : 0,
         SilenceMilliseconds = member.Silence,
         IsLost = member.IsLost,

@@ -35,7 +35,9 @@ internal static class SwitchRules
 
         if (report.Nodes.FirstOrDefault(static member => member.Mode == MemberMode.Leaving) is { } leaving)
         {
-            return $"{facts.NameOf(leaving.Node)} is being drained; remove it or end the drain first";
+            string name = facts.NameOf(leaving.Node);
+            return $"{name} is being drained; remove it when it is empty, or cancel the drain: quorate member undrain "
+                + name;
         }
 
         foreach (ShardPlacements shard in report.Table.All)

@@ -55,13 +55,22 @@ internal static class MemberCalls
     /// <summary>Removes a member. If it has just stopped, this waits until the leader has noticed that.</summary>
     /// <exception cref="CliException">The cluster has refused, or the outcome is unknown.</exception>
     public static async Task<MemberRemoveResponse> RemoveAsync(
-        RpcClient client, ulong id, string name, Func<Task<MemberRemoveResponse>> remove, CancellationToken stop)
+        RpcClient client, ulong id, string name, Func<Task<MemberRemoveResponse>> remove, TextWriter warnings,
+        CancellationToken stop)
     {
+        PlacementStatusResponse? before = await QuorumAdvice.FindStatusAsync(client, stop);
         for (long start = Stopwatch.GetTimestamp(); ; await Task.Delay(Poll, stop))
         {
             try
             {
-                return await remove();
+                MemberRemoveResponse removed = await remove();
+                if (before?.Members.Any(static member => member.IsSwitching) == true)
+                {
+                    warnings.WriteLine(
+                        "Warning: The removal calls off a planned switch. 'quorate member list' shows the roles.");
+                }
+
+                return removed;
             }
             catch (RpcFailure e) when (e.Message == RpcErrors.Unhealthy.Message)
             {
@@ -69,7 +78,7 @@ internal static class MemberCalls
                 throw new CliException(
                     ExitCode.Precondition,
                     $"{RpcErrors.Unhealthy.Message}: the cluster or a keyspace needs this member. Nothing was "
-                    + $"changed. Start the members that are down, or drain this one first: quorate member drain {name}",
+                    + $"changed. {await AdviceAsync(client, id, name, stop)}",
                     e);
             }
             catch (RpcFailure e)
@@ -82,7 +91,13 @@ internal static class MemberCalls
                 if (!mayPass || await QuorumAdvice.FindStatusAsync(client, stop) is not { } status
                     || !status.Members.Any(member => member.Id == id && member.SilenceMilliseconds > 0))
                 {
-                    throw VerbCalls.Explain(e, isWrite: true);
+                    if (e.Message != RpcErrors.HoldsVolumes.Message) { throw VerbCalls.Explain(e, isWrite: true); }
+                    throw new CliException(
+                        ExitCode.Precondition,
+                        "The member is running and holds volumes, so it may have the last replica of data. Nothing was "
+                        + "changed. To replace it without a spare member, stop it first. "
+                        + await AdviceAsync(client, id, name, stop),
+                        e);
                 }
             }
         }
@@ -109,5 +124,36 @@ internal static class MemberCalls
                 ExitCode.Precondition,
                 $"{found.Length} members are named '{nameOrId}'. Give the member's ID instead. Nothing was changed."),
         };
+    }
+
+    // Says what makes a refused removal possible. It names a drain only if the cluster would accept one.
+    private static async Task<string> AdviceAsync(RpcClient client, ulong id, string name, CancellationToken stop)
+    {
+        PlacementStatusResponse status;
+        try
+        {
+            status = await client.CallAsync(Rpcs.PlacementStatus, new() { CheckDrain = id }, CallTime, stop);
+        }
+        catch (RpcFailure)
+        {
+            return "'quorate cluster status' shows what needs it.";
+        }
+
+        MemberPlacement[] others = [.. status.Members.Where(member => member.Id != id && !member.IsLearner)];
+        string[] down =
+        [
+            .. others.Where(static member => member.SilenceMilliseconds > 0)
+                .Select(member => TerminalText.Clean(PlacementTables.NameOf(status, member.Id))),
+        ];
+        if (down.Length > 0 && 2 * down.Length >= others.Length)
+        {
+            return $"The others have no quorum without it. First start {string.Join(", ", down)}, or remove what is "
+                + $"lost for good: quorate member remove {down[0]}";
+        }
+
+        return QuorumAdvice.LossBeforeChange(status, name) is { } loss ? $"{loss} {QuorumAdvice.Remedy}"
+            : status.DrainObjection is [_, ..] objection
+                ? $"It cannot be drained yet either: {TerminalText.Clean(objection)}"
+            : $"Drain it first: quorate member drain {name}";
     }
 }

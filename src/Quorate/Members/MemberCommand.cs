@@ -141,7 +141,8 @@ internal static class MemberCommand
             string name = parsed.GetValue(member)!;
             ulong id = (await MemberCalls.FindAsync(client, name, call, stop)).ID;
             MemberRemoveResponse response = await MemberCalls.RemoveAsync(
-                client, id, name, () => client.CallAsync(Rpcs.MemberRemove, new() { ID = id }, call, stop), stop);
+                client, id, name, () => client.CallAsync(Rpcs.MemberRemove, new() { ID = id }, call, stop),
+                parsed.InvocationConfiguration.Error, stop);
             Tell(parsed, format, response, $"member {Table.Hex(id)} removed");
             if (parsed.GetValue(noWait)) { return (int)ExitCode.Ok; }
 
@@ -172,7 +173,7 @@ internal static class MemberCommand
         var verb = new Verb(
             "move-leader",
             "Transfer leadership to a member. Without --keyspace, the endpoints must include the current leader. Exit "
-            + "code 3 if there is no such voting member.",
+            + "code 3 if there is no such voting member, or if it is being drained or in maintenance.",
             "quorate member move-leader b --endpoints http://10.0.0.1:2379,http://10.0.0.2:2379",
             "quorate member move-leader n2 --keyspace redis")
         {

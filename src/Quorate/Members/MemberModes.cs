@@ -11,6 +11,11 @@ namespace Quorate.Members;
 /// <summary><c>quorate member drain|undrain|maintenance</c>: what a member is to do for the others.</summary>
 internal static class MemberModes
 {
+    // The modes of a member, as requests and the status name them.
+    internal const string Full = "full";
+    internal const string Leaving = "leaving";
+    internal const string InMaintenance = "maintenance";
+
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(500);
 
     // Idle AMQP connections that were forwarded to a member leave it within this time after its replica.
@@ -47,7 +52,8 @@ internal static class MemberModes
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
             await QuorumAdvice.RequireQuorumAsync(
                 client, parsed.GetValue(force) ? null : parsed.GetValue(member), signals.Token);
-            FrontDoors.Etcd.Protos.Member found = await SetAsync(client, parsed.GetValue(member)!, "leaving", 0, parsed.GetValue(force), signals.Token);
+            var request = new MemberModeRequest { Mode = Leaving, Force = parsed.GetValue(force) };
+            Member found = (await SetAsync(client, parsed, member, request, signals.Token)).Member;
             output.WriteLine($"member {found.Name} is draining");
             return parsed.GetValue(noWait) ? (int)ExitCode.Ok : (int)await WaitAsync(client, found, wait, output, signals.Token);
         });
@@ -67,8 +73,13 @@ internal static class MemberModes
         verb.SetAction(async (parsed, cancellationToken) =>
         {
             using RpcClient client = Common.Client(parsed, endpoints);
-            FrontDoors.Etcd.Protos.Member found = await SetAsync(client, parsed.GetValue(member)!, "full", 0, force: false, cancellationToken);
-            parsed.InvocationConfiguration.Output.WriteLine($"member {found.Name} is no longer draining");
+            (Member found, bool isKept) =
+                await SetAsync(client, parsed, member, new() { Mode = Full, Ends = Leaving }, cancellationToken);
+            parsed.InvocationConfiguration.Output.WriteLine(
+                isKept
+                    ? $"member {found.Name} is not draining, and stays in maintenance; to end that, run: quorate "
+                        + $"member maintenance {found.Name} --end"
+                    : $"member {found.Name} is no longer draining");
             return (int)ExitCode.Ok;
         });
         return verb;
@@ -89,7 +100,7 @@ internal static class MemberModes
         var verb = new Verb(
             "maintenance",
             "Put a member into maintenance mode before you take it offline. Other members take over its leaderships, "
-            + "and its replicas are not rebuilt elsewhere.",
+            + "and its replicas are not rebuilt elsewhere. Exit code 3 if the member is being drained.",
             "quorate member maintenance c --for 30m", "quorate member maintenance c --end")
         {
             member, span, end, endpoints, timeout,
@@ -108,23 +119,36 @@ internal static class MemberModes
             }
 
             using RpcClient client = Common.Client(parsed, endpoints);
-            FrontDoors.Etcd.Protos.Member found = await SetAsync(client, parsed.GetValue(member)!, isEnd ? "full" : "maintenance", (long)time.TotalMilliseconds, force: false, cancellationToken);
+            MemberModeRequest request = isEnd
+                ? new() { Mode = Full, Ends = InMaintenance }
+                : new() { Mode = InMaintenance, Milliseconds = (long)time.TotalMilliseconds };
+            (Member found, bool isKept) = await SetAsync(client, parsed, member, request, cancellationToken);
             parsed.InvocationConfiguration.Output.WriteLine(
-                isEnd
-                    ? $"member {found.Name} has left maintenance"
-                    : $"member {found.Name} is in maintenance for {text}");
+                isKept
+                    ? $"member {found.Name} is not in maintenance, and its drain continues; to cancel that, run: "
+                        + $"quorate member undrain {found.Name}"
+                : isEnd ? $"member {found.Name} has left maintenance"
+                : $"member {found.Name} is in maintenance for {text}");
             return (int)ExitCode.Ok;
         });
         return verb;
     }
 
-    private static async Task<FrontDoors.Etcd.Protos.Member> SetAsync(RpcClient client, string nameOrId, string mode, long milliseconds, bool force, CancellationToken stop)
+    // IsKept is true if the member has another mode than the one that the request ends.
+    private static async Task<(Member Member, bool IsKept)> SetAsync(
+        RpcClient client, ParseResult parsed, Argument<string> member, MemberModeRequest request,
+        CancellationToken stop)
     {
-        var patience = TimeSpan.FromSeconds(10);
-        FrontDoors.Etcd.Protos.Member found = await MemberCalls.FindAsync(client, nameOrId, patience, stop);
-        var request = new MemberModeRequest { Id = found.ID, Mode = mode, Milliseconds = milliseconds, Force = force };
-        await VerbCalls.CallAsync(client, Rpcs.MemberMode, request, patience, isWrite: true, stop);
-        return found;
+        Member found = await MemberCalls.FindAsync(client, parsed.GetValue(member)!, MemberCalls.CallTime, stop);
+        request.Id = found.ID;
+        MemberModeResponse response =
+            await VerbCalls.CallAsync(client, Rpcs.MemberMode, request, MemberCalls.CallTime, isWrite: true, stop);
+        foreach (string warning in response.Warnings)
+        {
+            parsed.InvocationConfiguration.Error.WriteLine($"Warning: {TerminalText.Clean(warning)}");
+        }
+
+        return (found, response.KeptMode.Length > 0);
     }
 
     /// <summary>Tells how many copies a member has that is leaving, until it has none.</summary>
@@ -179,7 +203,7 @@ internal static class MemberModes
         {
             PlacementStatusResponse status = await client.CallAsync(Rpcs.PlacementStatus, new PlacementStatusRequest(), patience, CancellationToken.None);
             var now = status.Members.FirstOrDefault(known => known.Id == member.ID);
-            if (now is { Mode: "leaving" }) { return (now.Copies, QuorumAdvice.Of(status).FirstOrDefault()); }
+            if (now is { Mode: Leaving }) { return (now.Copies, QuorumAdvice.Of(status).FirstOrDefault()); }
             if (fresh is null) { continue; }
             if (fresh.Header.MemberId != status.Header.MemberId) { return (null, null); }
             throw new CliException(

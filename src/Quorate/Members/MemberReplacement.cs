@@ -38,10 +38,13 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
             return old.ID;
         }
 
-        if (!isStandby) { await RequireReplaceableAsync(old, cancellationToken); }
+        PlacementStatusResponse? status =
+            isStandby ? null : await QuorumAdvice.FindSafetyAsync(client, Wait, cancellationToken);
+        RequireReplaceable(old, status);
         MemberRemoveResponse removed = await MemberCalls.RemoveAsync(
             client, old.ID, nameOrId,
-            () => LostMember.RemoveAsync(client, old.ID, output.WriteLine, Wait, cancellationToken), cancellationToken);
+            () => LostMember.RemoveAsync(client, old.ID, output.WriteLine, Wait, cancellationToken), output,
+            cancellationToken);
         output.WriteLine($"member {Table.Hex(old.ID)} removed");
         if (isStandby)
         {
@@ -53,6 +56,13 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
         {
             MemberAddResponse added = await MemberCalls.AddAsync(client, old.PeerURLs, isLearner: true, Wait, cancellationToken);
             output.WriteLine($"member {Table.Hex(added.Member.ID)} added in its place, as a learner");
+            if (status?.Members.FirstOrDefault(one => one.Id == old.ID)?.Mode == MemberModes.Leaving)
+            {
+                output.WriteLine(
+                    $"Warning: {old.Name} was being drained, but the new member will get replicas. If you do not want "
+                    + $"it, run: quorate member remove {Table.Hex(added.Member.ID)}");
+            }
+
             WriteStart(output, old.Name, added);
             return added.Member.ID;
         }
@@ -121,9 +131,8 @@ internal sealed class MemberReplacement(RpcClient client, TextWriter output)
     }
 
     // An operator who repeats an interrupted command must not discard the member that it has promoted.
-    private async Task RequireReplaceableAsync(Member old, CancellationToken stop)
+    private static void RequireReplaceable(Member old, PlacementStatusResponse? status)
     {
-        PlacementStatusResponse? status = await QuorumAdvice.FindSafetyAsync(client, Wait, stop);
         if (status?.Safety?.Findings.FirstOrDefault(one => one.Receivers.Contains(old.ID)) is not { } repair)
         {
             return;

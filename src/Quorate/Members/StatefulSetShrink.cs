@@ -22,8 +22,6 @@ namespace Quorate.Members;
 internal sealed class StatefulSetShrink(
     RpcClient client, PodAddresses pods, int replicas, int former, TextWriter output)
 {
-    private const string Leaving = "leaving";
-
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
@@ -32,6 +30,7 @@ internal sealed class StatefulSetShrink(
     private static readonly TimeSpan MaxOptionalWait = TimeSpan.FromSeconds(15);
 
     private readonly long _start = Stopwatch.GetTimestamp();
+    private readonly HashSet<ulong> _keptDrains = [];
     private bool _isOptional = former <= replicas;
 
     /// <summary>Returns when the surplus pods can be deleted.</summary>
@@ -109,7 +108,8 @@ internal sealed class StatefulSetShrink(
         }
 
         await CancelDrainsAsync(list.Members.Except(surplus));
-        Member[] undrained = [.. order.Where(member => placed.GetValueOrDefault(member.ID)?.Mode != Leaving)];
+        Member[] undrained =
+            [.. order.Where(member => placed.GetValueOrDefault(member.ID)?.Mode != MemberModes.Leaving)];
         if (undrained.Length > 0)
         {
             await DrainAsync(undrained, surplus, list.Members.Count - surplus.Count);
@@ -140,13 +140,21 @@ internal sealed class StatefulSetShrink(
         KeyspaceListResponse keyspaces = await CallAsync(Rpcs.KeyspaceList, new KeyspaceListRequest());
         string? refusal = keyspaces.Keyspaces.FirstOrDefault(keyspace => keyspace.Copies > remaining) is { } large
             ? $"the keyspace {large.Name} has a replication factor of {large.Copies}; lower it first: "
-                + $"quorate keyspace update {large.Name} --replicas N"
+                + $"quorate keyspace update {large.Name} --replicas {remaining - 1 + (remaining % 2)}"
             : null;
         try
         {
             if (refusal is null)
             {
-                foreach (Member member in members) { await SetModeAsync(member, Leaving); }
+                foreach (Member member in members)
+                {
+                    var drain = new MemberModeRequest { Id = member.ID, Mode = MemberModes.Leaving, ForShrink = true };
+                    foreach (string warning in (await CallAsync(Rpcs.MemberMode, drain)).Warnings)
+                    {
+                        output.WriteLine($"Warning: {TerminalText.Clean(warning)}");
+                    }
+                }
+
                 return;
             }
         }
@@ -167,9 +175,19 @@ internal sealed class StatefulSetShrink(
         Dictionary<ulong, MemberPlacement> placed = await PlacementsAsync();
         foreach (Member member in members.Where(member => OrdinalOf(member) is not null))
         {
-            if (placed.GetValueOrDefault(member.ID)?.Mode != Leaving) { continue; }
-            await SetModeAsync(member, "full");
-            output.WriteLine($"member {NameOf(member)} is no longer draining");
+            if (placed.GetValueOrDefault(member.ID) is not { Mode: MemberModes.Leaving } drained) { continue; }
+            if (!drained.IsDrainedByOperator)
+            {
+                await CallAsync(
+                    Rpcs.MemberMode, new() { Id = member.ID, Mode = MemberModes.Full, Ends = MemberModes.Leaving });
+                output.WriteLine($"member {NameOf(member)} is no longer draining");
+            }
+            else if (_keptDrains.Add(member.ID))
+            {
+                output.WriteLine(
+                    $"an operator has drained member {NameOf(member)}, and that drain continues; to cancel it, run: "
+                    + $"quorate member undrain {drained.Name}");
+            }
         }
     }
 
@@ -208,9 +226,6 @@ internal sealed class StatefulSetShrink(
     private async Task<Dictionary<ulong, MemberPlacement>> PlacementsAsync() =>
         (await CallAsync(Rpcs.PlacementStatus, new PlacementStatusRequest())).Members
             .ToDictionary(static member => member.Id);
-
-    private Task<MemberModeResponse> SetModeAsync(Member member, string mode) =>
-        CallAsync(Rpcs.MemberMode, new MemberModeRequest { Id = member.ID, Mode = mode });
 
     private Task<TResponse> CallAsync<TRequest, TResponse>(Rpc<TRequest, TResponse> rpc, TRequest request)
         where TRequest : IMessage<TRequest>

@@ -58,7 +58,7 @@ internal static class QuorumAdvice
 
     /// <summary>Asks the cluster what has no quorum; null if everything has one or the cluster does not say.</summary>
     public static Task<string?> FindLossAsync(RpcClient client, CancellationToken stop) =>
-        FindLossAsync(client, static _ => true, stop);
+        FindLossAsync(client, Loss, stop);
 
     /// <summary>Refuses to drain or replace a member if a lost quorum would keep that from ending.</summary>
     /// <param name="client">The cluster.</param>
@@ -67,19 +67,21 @@ internal static class QuorumAdvice
     /// <exception cref="CliException">The change cannot be made.</exception>
     public static async Task RequireQuorumAsync(RpcClient client, string? nameOrId, CancellationToken stop)
     {
-        if (await FindLossAsync(client, IsInTheWay, stop) is { } loss)
+        if (await FindLossAsync(client, status => LossBeforeChange(status, nameOrId), stop) is { } loss)
         {
             throw new CliException(ExitCode.Precondition, $"{loss} Nothing was changed. {Remedy}");
         }
+    }
 
-        bool IsInTheWay(PlacementStatusResponse status)
-        {
-            IEnumerable<ulong> named = status.Members
-                .Where(member => member.Name == nameOrId || Table.Hex(member.Id) == nameOrId)
-                .Select(static member => member.Id);
-            return IsMetadataLost(status) || Lost(status).Any(
-                shard => shard.Keyspace == KeyspaceRules.DefaultName || shard.Members.Intersect(named).Any());
-        }
+    /// <summary>The loss for which <see cref="RequireQuorumAsync"/> refuses; null if there is none.</summary>
+    public static string? LossBeforeChange(PlacementStatusResponse status, string? nameOrId)
+    {
+        IEnumerable<ulong> named = status.Members
+            .Where(member => member.Name == nameOrId || Table.Hex(member.Id) == nameOrId)
+            .Select(static member => member.Id);
+        bool isInTheWay = IsMetadataLost(status) || Lost(status).Any(
+            shard => shard.Keyspace == KeyspaceRules.DefaultName || shard.Members.Intersect(named).Any());
+        return isInTheWay ? Loss(status) : null;
     }
 
     /// <summary>True if a call failed because no member that could be reached holds its keyspace.</summary>
@@ -103,12 +105,11 @@ internal static class QuorumAdvice
         status.Notable.Where(static shard => shard is { HasMajority: false, IsSite: false });
 
     private static async Task<string?> FindLossAsync(
-        RpcClient client, Func<PlacementStatusResponse, bool> matters, CancellationToken stop)
+        RpcClient client, Func<PlacementStatusResponse, string?> lossOf, CancellationToken stop)
     {
         try
         {
-            PlacementStatusResponse status = await client.CallAsync(Rpcs.PlacementStatus, new(), Wait, stop);
-            return matters(status) ? Loss(status) : null;
+            return lossOf(await client.CallAsync(Rpcs.PlacementStatus, new(), Wait, stop));
         }
         catch (RpcFailure e)
         {

@@ -64,15 +64,27 @@ internal static class SwitchCommand
         var request = new SwitchRequest { To = target.Id, Force = force };
         await VerbCalls.CallAsync(client, Rpcs.Switch, request, CallTime, isWrite: true, stop);
         ulong[] old = [.. before.Members.Where(one => target.IsStandby && !one.IsLearner).Select(static one => one.Id)];
+        bool hasBegun = false;
         for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < timeout;)
         {
-            if (await QuorumAdvice.FindStatusAsync(client, stop) is { Moving: 0, WithoutMajority: 0 } status
+            PlacementStatusResponse? status = await QuorumAdvice.FindStatusAsync(client, stop);
+            if (status is { Moving: 0, WithoutMajority: 0 }
                 && status.Members.Any(member => member.Id == target.Id && !member.IsLearner)
                 && !status.Members.Any(member => old.Contains(member.Id) && !member.IsStandby))
             {
                 return status;
             }
 
+            // Only a removal calls a switch off.
+            if (status is { Members.Count: > 0 } && hasBegun && status.Members.Count < before.Members.Count
+                && !status.Members.Any(member => member.IsSwitching || (member.Id == target.Id && !member.IsLearner)))
+            {
+                throw new CliException(
+                    ExitCode.Precondition,
+                    "The switch was called off, because a member was removed. 'quorate member list' shows the roles.");
+            }
+
+            hasBegun |= status?.Members.Any(static member => member.IsSwitching) == true;
             await Task.Delay(Poll, stop);
         }
 

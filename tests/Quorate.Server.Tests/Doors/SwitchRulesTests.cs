@@ -18,7 +18,18 @@ public sealed class SwitchRulesTests
 
     [Fact]
     public void A_drain_must_end_first() =>
-        Assert.Contains("n1 is being drained", Objection("fast", MemberMode.Leaving), StringComparison.Ordinal);
+        Assert.Matches("n1 is being drained.*quorate member undrain n1$", Objection("fast", MemberMode.Leaving));
+
+    [Theory]
+    [InlineData(StandbyRole.Demoting)]
+    [InlineData(StandbyRole.Promoting)]
+    [InlineData(StandbyRole.Standby)]
+    public void No_drain_begins_that_a_switch_would_cancel(StandbyRole role)
+    {
+        var member = new NodeFacts(new MemberTraits(new(1), "", 1) { Standby = role });
+        Assert.Matches("quorate member remove n1$", ModeRules.Objection(member, "n1", MemberMode.Leaving));
+        Assert.Null(ModeRules.Objection(member, "n1", MemberMode.Maintenance));
+    }
 
     [Fact]
     public void A_standby_member_with_a_full_disk_cannot_take_over() => Assert.Contains(
