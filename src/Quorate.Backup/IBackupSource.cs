@@ -87,6 +87,9 @@ internal sealed record ClusterContents(ulong Cluster, ImmutableArray<KeyspaceSet
     /// <summary>Sentences that the operator must read before relying on the backup.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
 
+    /// <inheritdoc cref="BackupManifest.SeedSteps"/>
+    public byte[]? SeedSteps { get; init; }
+
     /// <summary>The note about a keyspace that a restore has not finished.</summary>
     public static string RestoringNote(string name) => LeftOutNote(name, "it was being restored.");
 

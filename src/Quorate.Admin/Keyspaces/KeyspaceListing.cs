@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
@@ -38,6 +39,14 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
         if (records.Shard != _shard && await records.CatchUp(call).ConfigureAwait(false) is { } behind)
         {
             return behind;
+        }
+
+        if (request.WithSeedSteps)
+        {
+            ReadResult read = await _node.ReadAsync(records.Shard, ReadLevel.Local, call.Stop).ConfigureAwait(false);
+            using IReadView? book = read.View;
+            if (book is null) { return RpcErrors.Of(read.Outcome); }
+            if (SeedBook.ReadAll(book) is { } steps) { response.SeedSteps = ByteString.CopyFrom(steps); }
         }
 
         // The node has applied what the read has seen. There may be thousands of keyspaces, most of them asleep: none

@@ -52,6 +52,7 @@ internal sealed class RestoreAdmin(
 
         if (error is not null) { return error; }
         (ulong initialRoot, ulong root) = (0, 0);
+        (bool isSeeded, string[] seededUsers) = (false, []);
         if (request is { Name: Default, CheckOnly: true })
         {
             (IReadView? opened, error) = await served.Read(
@@ -59,6 +60,7 @@ internal sealed class RestoreAdmin(
             using IReadView? view = opened;
             if (view is null) { return error!; }
             (initialRoot, root) = (AccessRows.InitialRoot(view), AccessRows.CurrentRoot(view));
+            (isSeeded, seededUsers) = await RestoreSeeds.FindAsync(_node, view, call.Stop).ConfigureAwait(false);
         }
 
         IEnumerable<ShardId> placed = request.Copies > 0 && _node.Keyspaces.FindAny(request.Name) is { } keyspace
@@ -68,6 +70,8 @@ internal sealed class RestoreAdmin(
         {
             InitialRoot = initialRoot,
             Root = root,
+            IsSeeded = isSeeded,
+            SeededUsers = { seededUsers },
             BatchBytes = Math.Min(MaxBatchBytes, served.Member.MaxRequestBytes),
             SurplusReplicas = placed.Sum(shard => Math.Max(0, _node.HoldersOf(shard).Count - request.Copies)),
         });
@@ -113,6 +117,12 @@ internal sealed class RestoreAdmin(
     public async ValueTask<RpcResult> Finish(RestoreFinishRequest request, RpcCall call)
     {
         if (await Admit(call).ConfigureAwait(false) is { } denied) { return denied; }
+        if (await RestoreSeeds.RecordAsync(_node, request.SeedSteps.ToByteArray(), call.Stop).ConfigureAwait(false)
+            is { } unrecorded)
+        {
+            return unrecorded;
+        }
+
         ReadOnlyMemory<byte> open = new RestoreStep(RestoreAction.Open, request.Id)
         {
             Number = request.ContinuesHistory ? 1u : 0,

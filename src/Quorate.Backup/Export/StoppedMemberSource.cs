@@ -185,7 +185,12 @@ internal sealed class StoppedMemberSource : IBackupSource
                 ? "It was the only voter of each shard that it held."
                 : "It may lack acknowledged writes, because a quorum of other members could commit without it.")
             + (unconfirmed == 0 ? "" : $" It includes {unconfirmed} of its log entries without proof of commit."));
-        return Task.FromResult(new ClusterContents(_owner.Cluster.Value, [.. keyspaces]) { Notes = [.. notes] });
+        using IReadView? records = _node.Find(map.Keeper) is null ? null : _node.OpenView(map.Keeper);
+        return Task.FromResult(new ClusterContents(_owner.Cluster.Value, [.. keyspaces])
+        {
+            Notes = [.. notes],
+            SeedSteps = records is null ? null : SeedBook.ReadAll(records),
+        });
     }
 
     /// <inheritdoc/>

@@ -97,6 +97,10 @@ internal sealed record BackupManifest(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool AllowsPacks { get; init; }
 
+    /// <summary>The ids in the cluster's <see cref="SeedBook"/>; null if they were not recorded.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public byte[]? SeedSteps { get; init; }
+
     /// <summary>The key with which all files of the backup are encrypted; null if they are not.</summary>
     internal MasterKey? Key { get; init; }
 
@@ -169,6 +173,7 @@ internal sealed record BackupManifest(
             && settings.Limits?.IsValid() != false
             && KeyspaceRules.IsNumberOfCopies(settings.Replicas))
         && Keyspaces.Sum(static keyspace => (decimal)keyspace.Bytes) <= long.MaxValue
+        && SeedBook.IsRecord(SeedSteps)
         && Keyspaces.DistinctBy(static keyspace => keyspace.Settings.Name).Count() == Keyspaces.Length;
 }
 

@@ -70,6 +70,7 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
             QuotaBytes = keyspace.Settings.QuotaBytes,
             Limits = keyspace.Settings.Limits ?? KeyspaceLimits.None,
             Changes = keyspace.Settings.Changes,
+            SeedSteps = manifest.SeedSteps,
             Started = (long)(manifest.Started - DateTime.UnixEpoch).TotalMilliseconds,
         };
 

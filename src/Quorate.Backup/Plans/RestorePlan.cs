@@ -3,6 +3,7 @@ using System.Globalization;
 using Quorate.Cli;
 using Quorate.Core;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Backup;
 
@@ -123,6 +124,19 @@ internal abstract record RestorePlan(long Revision, long Compacted)
 
     /// <summary>True if the source records that the keyspace had a change topic.</summary>
     public bool Changes { get; init; }
+
+    /// <inheritdoc cref="BackupManifest.SeedSteps"/>
+    public byte[]? SeedSteps { get; init; }
+
+    /// <summary>Returns the ids for the <see cref="SeedBook"/> of the cluster that gets this keyspace.</summary>
+    /// <param name="name">The keyspace's name in that cluster.</param>
+    /// <param name="withCluster">True if the keyspace default of the same cluster backup is restored too.</param>
+    public byte[] SeedStepsAs(string name, bool withCluster) =>
+        Newest is null || SeedSteps is [] ? []
+        : name == KeyspaceRules.DefaultName
+            ? SeedSteps ?? SeedBook.UnrecordedMark(withCluster ? SeedBook.WholeCluster : name)
+        : withCluster ? []
+        : SeedBook.UnrecordedMark(name);
 
     /// <summary>The cluster whose incremental backups go on where the source is; null: none's.</summary>
     public ulong? Continued { get; init; }

@@ -53,7 +53,7 @@ internal sealed class RpcBackupSource(
         try
         {
             list = await client.CallAsync(
-                Rpcs.KeyspaceList, new KeyspaceListRequest(), 3 * CallTime, attemptTime: CallTime, stop);
+                Rpcs.KeyspaceList, new() { WithSeedSteps = true }, 3 * CallTime, attemptTime: CallTime, stop);
         }
         catch (RpcFailure e)
         {
@@ -95,6 +95,7 @@ internal sealed class RpcBackupSource(
                     }),
             ])
         {
+            SeedSteps = list.HasSeedSteps ? list.SeedSteps.ToByteArray() : null,
             Notes =
             [
                 .. list.Keyspaces.Except(chosen)

@@ -52,6 +52,9 @@ internal sealed record RestoreTarget(string Name)
     /// <summary>The id of the restore, if <see cref="LiveRestore.ReserveAsync"/> has begun it.</summary>
     public ulong? Id { get; init; }
 
+    /// <summary>True if the keyspace default of the same cluster backup is restored too.</summary>
+    public bool WithCluster { get; init; }
+
     /// <summary>Counts from the creation of the target, so the keyspaces of a cluster backup wait only once.</summary>
     public EpochSpacing Spacing { get; } = new(MemberClock.Real);
 }
@@ -211,6 +214,7 @@ internal sealed class LiveRestore
         await _target.Spacing.WaitAsync(_stop);
         var finish = new RestoreFinishRequest { Name = _target.Name, Id = _id, Changes = _target.Changes };
         (finish.ContinuesHistory, finish.EpochReached) = (_plan.ContinuesHistory, (ulong)_plan.EpochReached);
+        finish.SeedSteps = ByteString.CopyFrom(_plan.SeedStepsAs(_target.Name, _target.WithCluster));
         return new(_progress.Records, Revision, (await CallAsync(Rpcs.RestoreFinish, finish)).KeptUsers);
     }
 

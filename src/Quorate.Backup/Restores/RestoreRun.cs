@@ -38,6 +38,12 @@ internal sealed class RestoreRun(string directory, NodeConfig config, long skipp
             var import = (KvImport)main.Kind.Dumps.Import(store, main.Revision);
             import.AddLimits(KeyspaceRules.DefaultName, main.Limits);
             foreach ((string name, RestorePlan plan) in others) { import.AddLimits(name, plan.Limits); }
+            foreach ((string name, RestorePlan plan) in others.Prepend((KeyspaceRules.DefaultName, main)))
+            {
+                // Only the plans of one cluster backup have the time at which it began.
+                import.AddSeedSteps(plan.SeedStepsAs(name, main.Started != 0 && plan.Started == main.Started));
+            }
+
             long versions = Fill(import, main, keyspaces, pause);
             lines.Add(
                 $"Restored {versions} versions as of revision {main.Revision} to {directory}: "

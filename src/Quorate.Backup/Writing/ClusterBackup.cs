@@ -114,6 +114,7 @@ internal sealed class ClusterBackup
             LacksData = losses.Length > 0,
             AllowsPacks = allowsPacks,
             Key = _store.Keys.Current,
+            SeedSteps = contents.SeedSteps,
         };
 
         await DemandFilesAsync(keyspaces, stop);

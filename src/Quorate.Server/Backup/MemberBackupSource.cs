@@ -13,6 +13,7 @@ using Quorate.Replication;
 using Quorate.Rpc;
 using Quorate.Rpc.Transactions;
 using Quorate.StateMachines;
+using Quorate.StateMachines.Cluster;
 using ReadResult = Quorate.Node.ReadResult;
 
 namespace Quorate.Backup;
@@ -34,7 +35,7 @@ internal sealed class MemberBackupSource(INodeClient node, DoorKinds kinds, Tran
     public async Task<ClusterContents> DescribeAsync(CancellationToken stop)
     {
         ReadResult read = await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop);
-        read.View?.Dispose();
+        using IReadView? records = read.View;
         Demand(read.Outcome, stop);
         KeyspaceList list = node.Keyspaces;
         IEnumerable<Keyspace> all = list.All.Prepend(Catalog.DefaultKeyspace);
@@ -45,6 +46,7 @@ internal sealed class MemberBackupSource(INodeClient node, DoorKinds kinds, Tran
             Limits = list.LimitsOf(keyspace.Name),
         })])
         {
+            SeedSteps = SeedBook.ReadAll(records!),
             Notes = [.. list.Restoring.Select(static keyspace => ClusterContents.RestoringNote(keyspace.Name))],
         };
     }

@@ -11,6 +11,9 @@ namespace Quorate.Seeding;
 /// <summary>Reads the keyspaces and the etcd keys of a seed file.</summary>
 internal static class KeyspaceSteps
 {
+    /// <summary>The type of the step that creates a keyspace.</summary>
+    public const string Type = "keyspace";
+
     private const int MaxKeyAndValueBytes = 1024 * 1024;
 
     /// <summary>Returns the step that creates a keyspace.</summary>
@@ -34,7 +37,7 @@ internal static class KeyspaceSteps
             throw entry["shards"]!.Error($"a keyspace of the kind {kind} has only one shard");
         }
 
-        return new(entry, "keyspace", name)
+        return new(entry, Type, name)
         {
             Keyspace = KeyspaceRules.DefaultName,
             Settings = $"{kind} {shards} {replicas} {quota}",

@@ -20,6 +20,8 @@ internal sealed class MemberSeed(SeedFile file, INodeClient node, DoorHost doors
     /// <summary>The names of the keyspaces that the seed uses.</summary>
     public IEnumerable<string> Keyspaces => file.Keyspaces.Keys;
 
+    private IEnumerable<SeedStep> AllSteps => file.Steps.Concat(file.Data.SelectMany(static one => one.Entries));
+
     /// <summary>Applies all of the seed again, after a reset has emptied the cluster.</summary>
     /// <exception cref="SeedException">A step has failed.</exception>
     public Task ApplyAsync(CancellationToken stop) => RunAsync(journal: null, stop);
@@ -49,8 +51,7 @@ internal sealed class MemberSeed(SeedFile file, INodeClient node, DoorHost doors
         var journal = new SeedJournal(node);
         try
         {
-            IEnumerable<SeedStep> all = file.Steps.Concat(file.Data.SelectMany(static one => one.Entries));
-            if (await journal.HasAllAsync(all, stop)) { return null; }
+            if (await journal.HasAllAsync(AllSteps, stop)) { return null; }
             if (node.Level < FeatureLevel.FifthRelease) { return Early; }
             if (node.IsStandby() || node.StatusOf(ShardId.Cluster) is { IsLearner: true })
             {
@@ -68,6 +69,14 @@ internal sealed class MemberSeed(SeedFile file, INodeClient node, DoorHost doors
 
     private async Task RunAsync(SeedJournal? journal, CancellationToken stop)
     {
+        if (journal is not null && await journal.SkipRestoredAsync(AllSteps, stop) is > 0 and int count)
+        {
+            string reason = $"{count} entries were not applied, because the backup from which their keyspaces were "
+                + "restored does not say which of them had been applied and then deleted; 'quorate apply --dry-run' "
+                + "shows what is missing, and 'quorate apply' creates it";
+            log.Write(LogSeverity.Warning, "seed-skipped", new LogField("reason", reason));
+        }
+
         // A new cluster requires encryption once each member has reported its key.
         for (int i = 0; i < 100 && !node.RequiresEncryption && file.Steps.Any(static one => one.NeedsEncryption); i++)
         {

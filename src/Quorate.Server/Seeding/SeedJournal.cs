@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
 using Quorate.Core;
 using Quorate.Doors.Seeding;
 using Quorate.Node;
@@ -12,6 +10,9 @@ namespace Quorate.Seeding;
 internal sealed class SeedJournal(INodeClient node)
 {
     private static readonly TimeSpan Lease = TimeSpan.FromMilliseconds(SeedBook.LeaseMilliseconds);
+
+    // Once this id is recorded, the marks of restores have no further effect. No keyspace has the empty name.
+    private static readonly byte[] MarksHandled = SeedBook.UnrecordedMark("");
 
     private string Author => $"by {node.Node.Value}";
 
@@ -40,7 +41,34 @@ internal sealed class SeedJournal(INodeClient node)
             ids.AddRange(IdOf(step, edit, ""), IdOf(step, edit, Author), IdOf(step, edit, $"to {step.Settings}"));
         }
 
-        if (!await TryAsync(ids, releases: false, stop)) { throw Unavailable("this member has lost its turn"); }
+        await DemandAsync(ids, stop);
+    }
+
+    /// <summary>
+    /// Records, without applying them, the steps for data that was restored without a record of its steps. Any of them
+    /// could bring back what was deleted. Only the first seed after the restore does this. Returns their number.
+    /// </summary>
+    public async Task<int> SkipRestoredAsync(IEnumerable<SeedStep> all, CancellationToken stop)
+    {
+        int skipped = 0;
+        using IReadView view = await ReadAsync(ReadLevel.Linearizable, stop);
+        if (SeedBook.Contains(view, MarksHandled)) { return 0; }
+        Dictionary<string, bool> marks = [];
+        IEnumerable<SeedStep> restored = all.Where(
+            step => IsMarked(SeedBook.WholeCluster)
+                || IsMarked(step.Type == KeyspaceSteps.Type ? step.Name : step.Keyspace));
+        foreach (SeedStep[] chunk in restored.Where(step => !IsApplied(view, step)).Chunk(SeedRun.ChunkSize))
+        {
+            await RecordAsync(chunk, stop);
+            skipped += chunk.Length;
+        }
+
+        if (marks.ContainsValue(true)) { await DemandAsync([MarksHandled], stop); }
+        return skipped;
+
+        bool IsMarked(string keyspace) => marks.TryGetValue(keyspace, out bool isMarked)
+            ? isMarked
+            : marks[keyspace] = SeedBook.Contains(view, SeedBook.UnrecordedMark(keyspace));
     }
 
     /// <summary>Waits for the lease, and keeps it during some work, which is cancelled before it can expire.</summary>
@@ -76,9 +104,8 @@ internal sealed class SeedJournal(INodeClient node)
 
     private static SeedException Unavailable(string reason) => new(reason) { IsTransient = true };
 
-    // Clusters store these ids. If one changed, the next start would bring back what has been deleted.
-    private static byte[] IdOf(SeedStep step, string detail) => SHA256.HashData(Encoding.UTF8.GetBytes(
-        $"{step.Keyspace}\0{step.Type}\0{step.Scope}\0{step.Name}\0{detail}"))[..SeedBook.IdBytes];
+    private static byte[] IdOf(SeedStep step, string detail) =>
+        SeedBook.IdOf(step.Keyspace, step.Type, step.Scope, step.Name, detail);
 
     private static byte[] IdOf(SeedStep step, int edit, string fact) => IdOf(step, $"\0{edit} {fact}");
 
@@ -105,6 +132,11 @@ internal sealed class SeedJournal(INodeClient node)
             using IReadView view = await ReadAsync(ReadLevel.Local, stop);
             if (!SeedBook.IsLeased(view)) { return; }
         }
+    }
+
+    private async Task DemandAsync(List<byte[]> ids, CancellationToken stop)
+    {
+        if (!await TryAsync(ids, releases: false, stop)) { throw Unavailable("this member has lost its turn"); }
     }
 
     private async Task<bool> TryAsync(List<byte[]> ids, bool releases, CancellationToken stop) =>

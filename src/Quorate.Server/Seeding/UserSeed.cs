@@ -78,7 +78,7 @@ internal static class UserSeed
             throw entry["password"]!.Error($"a password has 1 to {PasswordHash.MaxPasswordBytes} bytes");
         }
 
-        SeedStep user = seed.Add(new(entry, "user", name)
+        SeedStep user = seed.Add(new(entry, SeedBook.UserStep, name)
         {
             Inspect = async link => SeedState.Of((await link.CallAsync(Rpcs.UserList, new())).Users.Contains(name)),
             Create = link => link.CallAsync(Rpcs.UserAdd, new() { Name = name, Password = password }),

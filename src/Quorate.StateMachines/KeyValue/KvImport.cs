@@ -67,6 +67,9 @@ public sealed class KvImport : KeyspaceImport
     /// <param name="keyspaces">With shards from 2 on, without a gap.</param>
     public void AddKeyspaces(IReadOnlyCollection<Keyspace> keyspaces) => KeyspaceBook.WriteAll(_store, keyspaces);
 
+    /// <summary>Adds ids to the cluster's <see cref="SeedBook"/>; only to its first shard.</summary>
+    public void AddSeedSteps(byte[] ids) => SeedBook.WriteRestored(_store, ids);
+
     /// <summary>Adds the limits of one of the cluster's keyspaces; only to its first shard.</summary>
     public void AddLimits(string keyspace, KeyspaceLimits limits)
     {

@@ -24,6 +24,7 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
 
     private readonly RestoreAccess _access = new(client, StepTime);
     private bool _isRebuild;
+    private bool _isSeeded;
 
     /// <summary>True to restore the credentials and rights of the backup too.</summary>
     public bool RestoresCredentials { get; init; }
@@ -82,7 +83,12 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
             }
 
             RestorePlan plan = backup.Plan(keyspace, revision: 0, catalog, progress, stop);
-            pending[name] = (plan, await CheckAsync(plan, TargetOf(name, plan) with { Source = identity }, stop));
+            RestoreTarget target = TargetOf(name, plan) with
+            {
+                Source = identity,
+                WithCluster = keyspaces[^1].Settings.Name == KeyspaceRules.DefaultName,
+            };
+            pending[name] = (plan, await CheckAsync(plan, target, stop));
         }
 
         RefuseUnusable([.. pending.Values.Select(static one => one.Plan)], isAll: pending.Count == keyspaces.Length);
@@ -101,6 +107,15 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
                 await FillAsync(step.Plan, step.Target, showsRecords: false, stop);
             }
             else { Say(output, $"Keyspace {name} was already restored from this backup, and is left as it is."); }
+        }
+
+        string more = string.Join(", ", present.Keys.Except(keyspaces.Select(static one => one.Settings.Name)));
+        if (_isSeeded && more.Length > 0)
+        {
+            Say(
+                error,
+                $"Warning: The backup lacks these keyspaces, which --seed may have created here: {more}. Delete "
+                + "those that had been deleted before the backup.");
         }
 
         Say(output, $"Restored backup {backup.Manifest.Id}: {ClusterBackupListing.Summary(backup.Manifest)}.");
@@ -152,6 +167,7 @@ internal sealed class OnlineRestore(RpcClient client, TextWriter output, TextWri
                     + "was restored. Run 'quorate keyspace update default --replicas all' first.");
             }
 
+            _isSeeded = answer.IsSeeded;
             _isRebuild = await _access.IsRebuildAsync(plan, present, answer, stop);
         }
 

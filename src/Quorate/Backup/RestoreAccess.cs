@@ -58,12 +58,15 @@ internal sealed class RestoreAccess(RpcClient client, TimeSpan timeout)
         if (check.Root != 0 && check.Root == plan.Root) { return false; }
         AuthUserListResponse list = await CallAsync(Rpcs.UserList, new(), stop);
 
+        // A new cluster gets the users of its seed file by itself, although the lost one may have deleted them.
+        string[] users = [.. list.Users.Except(check.SeededUsers)];
+
         // A cluster that is started again with the same settings has the same id, but it has lost its users. If it
         // has locked itself at its start, its root has the same password with another salt.
         bool hasNewRoot = check.InitialRoot != 0 && plan.Root != 0 && check.InitialRoot != plan.Root;
         return hasNewRoot || list.Header.ClusterId != plan.Newest?.Cluster
-            ? list.Users.All(static user => user == KvUser.Root)
-            : list.Users.Count == 0 && plan.Access.HasFlag(DumpedAccess.OwnLogin);
+            ? users.All(static user => user == KvUser.Root)
+            : users.Length == 0 && plan.Access.HasFlag(DumpedAccess.OwnLogin);
     }
 
     /// <summary>Chooses what protects a keyspace that gets none of its backup's credentials.</summary>
