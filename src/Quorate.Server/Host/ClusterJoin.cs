@@ -63,10 +63,11 @@ internal static class ClusterJoin
             }
             catch (RpcFailure e)
             {
-                string advice = FailureClassifier.ToException(e, mayHaveHappened: false) is AccessDeniedException ? $"; {UserVariable} and {PasswordVariable} must name a user with the role root" : "";
+                bool isDenied = FailureClassifier.ToException(e, mayHaveHappened: false) is AccessDeniedException;
+                string advice = isDenied ? LoginAdvice(settings) : "";
                 throw new ClusterStartException(
-                    $"the cluster at {settings.Written(SettingKeys.Join)} refused to add this member: "
-                    + $"{e.Message}{advice}");
+                    $"the cluster at {string.Join(',', settings.Join.Select(static url => url.Text))} refused to add "
+                    + $"this member: {e.Message}{advice}");
             }
 
             await Task.Delay(Pause, stop);
@@ -273,6 +274,14 @@ internal static class ClusterJoin
 
     private static RpcClient Connect(ServerSettings settings) =>
         new(settings.Join.Select(static url => new Uri(url.Text)), tls: TlsOf(settings), user: User(settings));
+
+    // Names the source that User has used.
+    private static string LoginAdvice(ServerSettings settings) =>
+        Environment.GetEnvironmentVariable(UserVariable) is [not ':', ..] || settings.InitialRootPasswordFile is ""
+            ? $"; {UserVariable} and {PasswordVariable} must name a user with the role root"
+            : $". It has logged in as root with the password in {settings.InitialRootPasswordFile}. Write root's "
+                + $"current password to that file, or set {UserVariable} and {PasswordVariable}. After 'quorate member "
+                + "replace', you can instead add the flags that it has printed, which need no password";
 
     // Logs in as the verbs do. A password has no place among settings, which others can read.
     private static UserLogin? User(ServerSettings settings)

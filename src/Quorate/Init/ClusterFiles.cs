@@ -24,6 +24,7 @@ internal sealed class ClusterFiles(string root)
     private const string CertificateKey = "member.key";
     private const string MasterKey = "master.key";
     private const string MemberList = "members.txt";
+    private const string AuditSuffix = ".audit.jsonl";
 
     private static readonly (SettingKey Key, string File)[] Paths =
     [
@@ -35,13 +36,34 @@ internal sealed class ClusterFiles(string root)
 
     public string Root => root;
 
+    /// <summary>The directory for the audit log on each member's host; null if the operator has named none.</summary>
+    public string? AuditDirectory { get; init; }
+
     public string PathOf(params string[] names) => Path.Combine([root, .. names]);
 
-    /// <summary>The members that have been prepared, in their order.</summary>
+    /// <summary>The members that have been prepared, in their order. A name may have been used again.</summary>
     public PlannedMember[] ReadMembers() => File.Exists(PathOf(MemberList))
         ? [.. File.ReadLines(PathOf(MemberList)).Where(static line => line.Length > 0)
             .Select(static line => PlannedMember.Parse(line, []))]
         : [];
+
+    /// <summary>The last member that was prepared under each name.</summary>
+    public PlannedMember[] CurrentMembers() =>
+        [.. ReadMembers().GroupBy(static one => one.Name).Select(static same => same.Last())];
+
+    /// <summary>The directory of a member that has been prepared.</summary>
+    public string FolderOf(PlannedMember member) =>
+        FolderOf(member.Name, Array.LastIndexOf(Namesakes(member), member));
+
+    /// <summary>A setting of a prepared member. It is empty if it is not set, and null if the file is gone.</summary>
+    public string? SettingOf(PlannedMember member, SettingKey key)
+    {
+        string file = PathOf(FolderOf(member), Config);
+        return File.Exists(file)
+            ? JsonSettings.FromFile(file, problems: []).Where(raw => raw.Key == key).Select(static raw => raw.Value)
+                .FirstOrDefault("")
+            : null;
+    }
 
     /// <summary>Creates the secrets of a new cluster and the directories of its founders.</summary>
     public void Found(PlannedMember[] founders, string[] hosts)
@@ -59,17 +81,29 @@ internal sealed class ClusterFiles(string root)
     }
 
     /// <summary>Creates the directories of members that will join the running cluster.</summary>
-    public void Join(PlannedMember[] members, string[] hosts) =>
-        Add(members, hosts, SettingKeys.Join, ReadMembers().Select(static one => one.Client.Text));
+    public void Join(PlannedMember[] members, string[] hosts, IEnumerable<PlannedMember> others) =>
+        Add(members, hosts, SettingKeys.Join, others.Select(static one => one.Client.Text));
 
-    /// <summary>True if a member's certificate is still here, and lacks one of the hosts.</summary>
-    public bool LacksAnyHost(PlannedMember member, string[] hosts)
+    /// <summary>True if a prepared member's files are still here, and lack a host or the audit log.</summary>
+    public bool Differs(PlannedMember member, string[] hosts)
     {
-        string file = PathOf(member.Name, Certificate);
+        if (AuditDirectory is not null && SettingOf(member, SettingKeys.AuditLog) is { } log
+            && log != AuditLogOf(member, AuditDirectory))
+        {
+            return true;
+        }
+
+        string file = PathOf(FolderOf(member), Certificate);
         if (!File.Exists(file)) { return false; }
         using X509Certificate2 certificate = X509CertificateLoader.LoadCertificateFromFile(file);
         return !hosts.All(host => certificate.MatchesHostname(host.Replace('*', 'x'), allowCommonName: false));
     }
+
+    // The earlier directory stays, because only its master key opens the earlier member's data. No name has a dot.
+    private static string FolderOf(string name, int earlier) => earlier == 0 ? name : $"{name}.{earlier + 1}";
+
+    private static string AuditLogOf(PlannedMember member, string directory) =>
+        $"{directory.TrimEnd('/')}/{member.Name}{AuditSuffix}";
 
     private static string NewKey() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)) + "\n";
 
@@ -93,9 +127,24 @@ internal sealed class ClusterFiles(string root)
         else { Directory.CreateDirectory(path, OwnerOnly); }
     }
 
+    private PlannedMember[] Namesakes(PlannedMember member) => [.. ReadMembers().Where(one => one.Name == member.Name)];
+
+    private string NextFolderOf(PlannedMember member) => FolderOf(member.Name, Namesakes(member).Length);
+
+    // A member without an audit log would leave a gap in that of the cluster.
+    private string? InheritedAuditLog(PlannedMember member) => CurrentMembers()
+        .Select(other => SettingOf(other, SettingKeys.AuditLog) switch
+        {
+            "stdout" => "stdout",
+            "stderr" => "stderr",
+            [_, ..] file => file[..(file.LastIndexOf('/') + 1)] + member.Name + AuditSuffix,
+            _ => null,
+        })
+        .FirstOrDefault(static log => log is not null);
+
     private void Add(PlannedMember[] members, string[] hosts, SettingKey entry, IEnumerable<string> addresses)
     {
-        foreach (PlannedMember member in members) { DemandEmpty(PathOf(member.Name)); }
+        foreach (PlannedMember member in members) { DemandEmpty(PathOf(NextFolderOf(member))); }
         Dictionary<string, string> shared = ((string[])[Authority, Password, BackupKey])
             .ToDictionary(static name => name, name => File.ReadAllText(PathOf(name)));
         (X509Certificate2 authority, _) = TlsFiles.ReadPair(PathOf(Authority), PathOf(AuthorityKey));
@@ -111,13 +160,16 @@ internal sealed class ClusterFiles(string root)
                 foreach ((SettingKey key, string file) in Paths) { settings[key.Json] = JsonSettings.Here + file; }
                 settings[TlsSettingKeys.Peer.CertAuth.Json] = true;
                 settings[SettingKeys.ProtectMemberList.Json] = true;
+                string? log = AuditDirectory is null ? InheritedAuditLog(member) : AuditLogOf(member, AuditDirectory);
+                if (log is not null) { settings[SettingKeys.AuditLog.Json] = log; }
 
-                CreateDirectory(PathOf(member.Name));
-                foreach ((string name, string text) in shared) { Write(text, member.Name, name); }
-                Write(pair.Key, member.Name, CertificateKey);
-                Write(pair.Certificate, member.Name, Certificate);
-                Write(NewKey(), member.Name, MasterKey);
-                Write($"{settings}\n", member.Name, Config);
+                string folder = NextFolderOf(member);
+                CreateDirectory(PathOf(folder));
+                foreach ((string name, string text) in shared) { Write(text, folder, name); }
+                Write(pair.Key, folder, CertificateKey);
+                Write(pair.Certificate, folder, Certificate);
+                Write(NewKey(), folder, MasterKey);
+                Write($"{settings}\n", folder, Config);
             }
         }
 

@@ -25,7 +25,17 @@ internal static class InitCommand
             HelpName = "path",
             DefaultValueFactory = _ => "cluster",
         };
-        var join = new Option<bool>("--join") { Description = "Prepare further members for the cluster in --dir." };
+        var join = new Option<bool>("--join")
+        {
+            Description = "Prepare further members for the cluster in --dir. They may have the names of members that "
+                + "you have removed.",
+        };
+        var audit = new Option<string?>("--audit-dir")
+        {
+            Description = "A directory on each member's host, in which the member writes its audit log as "
+                + "NAME.audit.jsonl. Default: no audit log, or with --join the place that the other members use.",
+            HelpName = "path",
+        };
         var hosts = new Option<string?>("--hosts")
         {
             Description = "Further comma-separated host names and IP addresses for the certificates, such as those "
@@ -40,7 +50,7 @@ internal static class InitCommand
             "quorate init a=10.0.0.1 b=10.0.0.2 c=10.0.0.3", "quorate init d=10.0.0.4 --join",
             "quorate init a=localhost b=localhost c=localhost --dir trial")
         {
-            members, directory, join, hosts,
+            members, directory, join, hosts, audit,
         };
         verb.SetAction(parsed =>
         {
@@ -50,10 +60,16 @@ internal static class InitCommand
                 throw new CliException(ExitCode.Usage, "--dir is empty. Specify a directory.");
             }
 
+            if (parsed.GetValue(audit) is "")
+            {
+                throw new CliException(ExitCode.Usage, "--audit-dir is empty. Specify a directory.");
+            }
+
             try
             {
                 TextWriter output = parsed.InvocationConfiguration.Output;
-                Run(new ClusterFiles(root), parsed.GetValue(members)!, parsed.GetValue(join), names, output);
+                var files = new ClusterFiles(root) { AuditDirectory = parsed.GetValue(audit) };
+                Run(files, parsed.GetValue(members)!, parsed.GetValue(join), names, output);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
             {
@@ -65,29 +81,38 @@ internal static class InitCommand
 
     private static void Run(ClusterFiles files, string[] texts, bool joins, string[] hosts, TextWriter output)
     {
-        PlannedMember[] known = files.ReadMembers();
+        PlannedMember[] known = joins ? files.CurrentMembers() : files.ReadMembers();
+        PlannedMember[] others = [.. known.Where(one => joins && texts.All(text => text.Split('=')[0] != one.Name))];
         if (joins && known.Length == 0)
         {
             throw new CliException(
                 ExitCode.Precondition,
                 $"--join needs the directory that 'quorate init' has prepared for the cluster, but {files.Root} lists "
-                + "no members. Name that directory in --dir.");
+                + "no members. Name that directory in --dir. If it is lost, see 'Rebuild the directory of init' in "
+                + "docs/operations/deploy.md.");
         }
 
-        List<PlannedMember> all = [.. known.Where(one => joins && texts.All(text => text.Split('=')[0] != one.Name))];
-        foreach (string text in texts) { all.Add(PlannedMember.Parse(text, all)); }
-        PlannedMember[] members = [.. all.TakeLast(texts.Length)];
-        bool isRepeated = members.All(one => known.Contains(one) && !files.LacksAnyHost(one, hosts));
-        if (isRepeated) { output.WriteLine($"{files.Root} already has these members. Nothing was changed."); }
-        else if (known.Any(one => !joins || members.Any(member => member.Name == one.Name)))
+        if (joins && others.Length == 0)
         {
             throw new CliException(
                 ExitCode.Precondition,
-                $"{files.Root} was prepared with other members or hosts: {string.Join(' ', known.AsEnumerable())}. "
+                $"{files.Root} lists no other member that these could join. Nothing was changed.");
+        }
+
+        List<PlannedMember> all = [.. others];
+        foreach (string text in texts) { all.Add(PlannedMember.Parse(text, all)); }
+        PlannedMember[] members = [.. all.TakeLast(texts.Length)];
+        PlannedMember[] fresh = [.. members.Where(one => !known.Contains(one) || files.Differs(one, hosts))];
+        if (fresh is []) { output.WriteLine($"{files.Root} already has these members. Nothing was changed."); }
+        else if (joins) { files.Join(fresh, hosts, others); }
+        else if (known.Length > 0)
+        {
+            throw new CliException(
+                ExitCode.Precondition,
+                $"{files.Root} was prepared with other members or options: {string.Join(' ', known.AsEnumerable())}. "
                 + "Nothing was changed. To add members, name only the new ones and add --join. For another cluster, "
                 + "use another --dir.");
         }
-        else if (joins) { files.Join(members, hosts); }
         else if (members.Length <= ClusterRules.MaxFounders) { files.Found(members, hosts); }
         else
         {
@@ -96,6 +121,11 @@ internal static class InitCommand
                 $"A cluster starts with at most {ClusterRules.MaxFounders} members. Add the others with --join.");
         }
 
-        InitInstructions.Write(output, files, members, joins);
+        foreach (string name in fresh.Select(static one => one.Name).Intersect(known.Select(static one => one.Name)))
+        {
+            output.WriteLine($"If the cluster still has a member {name}, first run: quorate member remove {name}");
+        }
+
+        InitInstructions.Write(output, files, members, others);
     }
 }

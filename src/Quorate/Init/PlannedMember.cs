@@ -3,13 +3,14 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Doors;
-using Quorate.Doors.Kinds;
+using Quorate.Doors.Aws;
+using Quorate.Doors.Host;
 using Quorate.Settings;
 
 namespace Quorate.Init;
 
 /// <summary>The name and the addresses of a member that <c>init</c> prepares.</summary>
-/// <param name="Name">Also the name of its directory.</param>
+/// <param name="Name">Its name.</param>
 /// <param name="Client">Its client URL. All other ports keep their usual distance from this one.</param>
 internal sealed record PlannedMember(string Name, ServerUrl Client)
 {
@@ -21,8 +22,17 @@ internal sealed record PlannedMember(string Name, ServerUrl Client)
 
     public ServerUrl Console => Client.At(Client.Host, Client.Port - 1);
 
+    /// <summary>The listeners of all protocols but etcd, each with its title and its setting.</summary>
+    public static (string Title, SettingKey Key, UrlScheme Scheme)[] Protocols { get; } =
+    [
+        .. DoorTable.Kinds.All.Select(
+            static kind => (kind.Protocols, SettingKeys.KindListens[kind.Name], kind.Schemes[0])),
+        ("all AWS services", SettingKeys.AwsListen, AwsDoor.Scheme),
+        ("schema registry", SettingKeys.SchemaRegistryListen, DoorTable.RegistryScheme),
+    ];
+
     private IEnumerable<int> Ports =>
-        [Client.Port, Peer.Port, Console.Port, .. DoorTable.Kinds.All.Select(kind => UrlOf(kind).Port)];
+        [Client.Port, Peer.Port, Console.Port, .. Protocols.Select(one => UrlOf(one.Scheme).Port)];
 
     /// <summary>Parses <c>NAME=HOST[:PORT]</c>. Without a port, it avoids those of the other members.</summary>
     /// <exception cref="CliException">The text is invalid, or clashes with another member.</exception>
@@ -61,8 +71,8 @@ internal sealed record PlannedMember(string Name, ServerUrl Client)
     }
 
     /// <summary>Where it serves a protocol.</summary>
-    public ServerUrl UrlOf(DoorKind kind) => (Client with { Text = $"{kind.Schemes[0].Tls}://" }).At(
-        Client.Host, (kind.Schemes[0].TlsPort ?? kind.Schemes[0].UsualPort) + Client.Port - UsualPort);
+    public ServerUrl UrlOf(UrlScheme scheme) => (Client with { Text = $"{scheme.Tls}://" }).At(
+        Client.Host, (scheme.TlsPort ?? scheme.UsualPort) + Client.Port - UsualPort);
 
     /// <summary>Its name and addresses as the keys of a settings file.</summary>
     public JsonObject Settings()
@@ -76,11 +86,7 @@ internal sealed record PlannedMember(string Name, ServerUrl Client)
             [SettingKeys.AdvertisePeerUrls.Json] = Peer.Text,
             [SettingKeys.ListenAdminUrls.Json] = Listener(Console),
         };
-        foreach (DoorKind kind in DoorTable.Kinds.All)
-        {
-            settings[SettingKeys.KindListens[kind.Name].Json] = Listener(UrlOf(kind));
-        }
-
+        foreach ((_, SettingKey key, UrlScheme scheme) in Protocols) { settings[key.Json] = Listener(UrlOf(scheme)); }
         return settings;
     }
 

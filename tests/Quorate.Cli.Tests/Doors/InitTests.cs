@@ -27,7 +27,8 @@ public sealed class InitTests : IDisposable
         Assert.EndsWith(printed, await RunAsync(0, "init a=one b=two"), StringComparison.Ordinal);
         await RunAsync(3, "init a=one b=two c=three");
         await RunAsync(3, "init a=one b=two --hosts balancer");
-        await RunAsync(3, "init b=three --join");
+        await RunAsync(3, "init a=one b=two --audit-dir /audit");
+        await RunAsync(3, "init a=one b=two --join");
         await RunAsync(3, "init c=three", "cluster/a");
         await RunAsync(3, "init c=three --join", "other");
         Assert.Equal(files, Files());
@@ -48,6 +49,8 @@ public sealed class InitTests : IDisposable
             Assert.Empty(problems.Concat(all[^1].Warnings()));
             Assert.All(all[^1].Paths, static one => Assert.True(File.Exists(one.Path), one.Path));
             Assert.All(all[^1].Listeners, static one => Assert.True(one.Url.IsTls));
+            Assert.Contains(all[^1].KeyspaceListens, static one => one.Key == SettingKeys.AwsListen);
+            Assert.Contains(all[^1].KeyspaceListens, static one => one.Key == SettingKeys.SchemaRegistryListen);
         }
 
         Assert.Equal([2379, 2479, 3379, 2379, 2579], all.Select(static one => one.ListenClientUrls[0].Port));
@@ -56,6 +59,52 @@ public sealed class InitTests : IDisposable
         Assert.Single(all.Select(static one => File.ReadAllText(one.BackupKeyFile)).Distinct());
         await File.WriteAllTextAsync(all[0].InitialRootPasswordFile, "\n");
         Assert.Contains("one line", RootPassword.Problem(all[0], out _), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_name_of_a_removed_member_joins_again_at_any_host()
+    {
+        await RunAsync(0, "init a=one b=two --audit-dir /audit");
+        Dictionary<string, string> files = Files();
+        Assert.Contains(
+            "b.quorate --join https://one:2379", await RunAsync(0, "init b=two --join"), StringComparison.Ordinal);
+        Assert.Equal(files, Files());
+
+        Assert.Matches(@"b\.2.quorate.json", await RunAsync(0, "init b=three --join"));
+        Assert.Matches(@"(?s)Nothing was changed.*b\.2.quorate.json", await RunAsync(0, "init b=three --join"));
+        await RunAsync(0, "init c=four --join");
+        Assert.Equal("members.txt", Path.GetFileName(Assert.Single(files.Except(Files())).Key));
+        Assert.Equal(("one", "/audit/b.audit.jsonl"), Read("b.2"));
+        Assert.Equal(("one three", "/audit/c.audit.jsonl"), Read("c"));
+
+        (string Joins, string AuditLog) Read(string folder)
+        {
+            List<RawSetting> given = JsonSettings.FromFile(PathOf($"cluster/{folder}/quorate.json"), []);
+            ServerSettings settings = SettingsBuilder.Build(SettingsDefaults.Start, [], given);
+            return (string.Join(' ', settings.Join.Select(static url => url.Host)), settings.Values["audit-log"]);
+        }
+    }
+
+    [Fact]
+    public async Task The_steps_of_the_manual_rebuild_a_lost_directory()
+    {
+        await RunAsync(0, "init a=one b=two", "lost");
+        await RunAsync(0, "cert ca");
+        await File.AppendAllTextAsync(PathOf("cluster/ca.crt"), await File.ReadAllTextAsync(PathOf("lost/a/ca.crt")));
+        File.Copy(PathOf("lost/a/root.password"), PathOf("cluster/root.password"));
+        File.Copy(PathOf("lost/a/backup.key"), PathOf("cluster/backup.key"));
+        await File.WriteAllTextAsync(PathOf("cluster/members.txt"), "a=one\nb=two\n");
+        await RunAsync(0, "init c=three --join");
+
+        using var chain = new X509Chain();
+        chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
+        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
+        chain.ChainPolicy.CustomTrustStore.ImportFromPemFile(PathOf("cluster/c/ca.crt"));
+        foreach (string member in (string[])["lost/a", "cluster/c"])
+        {
+            using X509Certificate2 own = X509CertificateLoader.LoadCertificateFromFile(PathOf($"{member}/member.crt"));
+            Assert.True(chain.Build(own), member);
+        }
     }
 
     [Fact]

@@ -65,6 +65,22 @@ public sealed class LockAtStartTests
         }
     }
 
+    [Fact]
+    [ExpectsErrors("start-failed")]
+    public async Task A_join_with_an_outdated_password_names_its_file()
+    {
+        await using var servers = new HostedServers();
+        string file = servers.DirectoryOf("root.password");
+        await File.WriteAllTextAsync(file, "current");
+        await servers.Start("a", (SettingKeys.InitialRootPasswordFile, file)).ReadyAsync();
+        (SettingKey, string)[] settings =
+            [(SettingKeys.InitialRootPasswordFile, file), (SettingKeys.Join, servers.ClientUrl("a"))];
+        await File.WriteAllTextAsync(file, "outdated");
+        await servers.Start("b", settings).RefusedAsync($"password in {file}");
+        await File.WriteAllTextAsync(file, "current");
+        await servers.Start("b", settings).ReadyAsync();
+    }
+
     // In both cases the cluster has the id of the backup, and no user but root.
     [Theory]
     [InlineData(true)]

@@ -16,6 +16,7 @@ public sealed class ManualCoverageTests
         ("command-line.md", "Run the simulator", 2, "It touches no cluster. SimTests runs the command."),
         ("console-reference.md", "API", 1, "The response never ends. LiveStreamTests reads it."),
         ("deploy.md", "Start a secure cluster", 1, "SecureStartTests runs it, and the commands that it prints."),
+        ("deploy.md", "Rebuild the directory of init", 1, "InitTests takes these steps, which need no cluster."),
         ("deploy.md", "Run as a drop-in replacement for etcd", 1, "It listens on etcd's fixed ports."),
         ("disaster-recovery.md", "Clones, outdated copies and second clusters", 1,
             "It gives up writes on purpose. IdentityInDoubtTests runs the command."),
