@@ -40,6 +40,9 @@ public sealed record MachineKind(int Id, string Name, int Level, Func<ShardId, M
     /// <summary>The <see cref="FeatureLevel"/> from which a keyspace of this kind may have several shards.</summary>
     public int ShardedLevel { get; init; } = FeatureLevel.SpreadKeyspaces;
 
+    /// <summary>What changes for clients when a keyspace becomes sharded. Default: null, nothing.</summary>
+    public string? ShardingNote { get; init; }
+
     /// <summary>Why a keyspace has only one shard, if the kind has no <see cref="Slots"/>.</summary>
     public string WhyOneGroup { get; init; } = "their keys have no hash slots";
 

@@ -71,7 +71,7 @@ internal sealed class KeyspaceAdmin(
         if (unfit is not null) { return unfit; }
         int copies = request.Sites is null ? request.Copies : 0;
         (ImmutableArray<NodeId> places, RpcError? error) = await placement.PlacesFor(
-            copies, isNew: request.Groups <= 1 || copies == 0, call.Stop).ConfigureAwait(false);
+            copies, isNew: request.Groups <= 1 || copies == 0, call.Stop, request.Name).ConfigureAwait(false);
         if (error is not null) { return error; }
         var create = new KvCommand.KeyspaceCreate(request.Name, request.QuotaBytes)
         {

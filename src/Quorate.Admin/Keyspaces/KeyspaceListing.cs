@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Quorate.Core;
+using Quorate.Doors.Dashboard.Reports;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
@@ -70,7 +71,7 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             info.Label = _node.PlacementMap?.LabelOf(keyspace) ?? "";
             if (keyspace.WantedShards > 0 && report is not null)
             {
-                info.GrowthObstacle = GrowthRules.Obstacle(report, keyspace) ?? "";
+                info.GrowthObstacle = GrowthRules.Obstacle(report, keyspace, NameOf) ?? "";
             }
 
             if (keyspace.DataRole.HasSlots) { info.Parts.AddRange(PartsOf(keyspace, held)); }
@@ -194,4 +195,6 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
 
         return info;
     }
+
+    private string NameOf(NodeId member) => MemberNames.Of(_node)[member];
 }

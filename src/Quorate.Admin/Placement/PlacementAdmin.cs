@@ -32,6 +32,7 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
     }.ToFrozenDictionary();
 
     private readonly INodeClient _node = served.Node;
+    private readonly PendingPlaces _pending = new(served.Node.Time);
 
     public async ValueTask<RpcResult> SetCopies(KeyspaceCopiesRequest request, RpcCall call)
     {
@@ -229,8 +230,9 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
     }
 
     // Where a new keyspace begins; none if all members hold it. Nothing is begun that could not be whole.
+    // With a name, the choice counts for concurrent requests.
     public async ValueTask<(ImmutableArray<NodeId> Places, RpcError? Error)> PlacesFor(
-        int copies, bool isNew, CancellationToken stop)
+        int copies, bool isNew, CancellationToken stop, string? name = null)
     {
         if (!KeyspaceRules.IsNumberOfCopies(copies)) { return ([], RpcErrors.KeyspaceCopies); }
         if (copies == 0 && isNew) { return ([], null); }
@@ -249,7 +251,8 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
             return ([], members < copies ? RpcErrors.TooManyCopies(copies, members) : null);
         }
 
-        ImmutableArray<NodeId> places = report.PlacesFor(_node.Keyspaces.Next, copies);
+        ImmutableArray<NodeId> places =
+            name is null ? report.PlacesFor(_node.Keyspaces.Next, copies) : _pending.Choose(report, name, copies);
         return places.Length < copies ? ([], RpcErrors.TooManyCopies(copies, places.Length)) : (places, null);
     }
 

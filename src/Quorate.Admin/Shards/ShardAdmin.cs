@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Doors.Dashboard.Reports;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 using Quorate.Replication;
@@ -94,8 +95,9 @@ internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
         // A growth that is under way waits for room by itself.
         if (request.Shards == shards || keyspace.WantedShards > 0) { return null; }
         if (await IsCache(keyspace.Shard, call).ConfigureAwait(false)) { return RpcErrors.ShardOfCache; }
+        bool rewritesRows = keyspace.DataRole.IsWhole && layout.RewritesRows;
         return await _node.PlacementsAsync().ConfigureAwait(false) is { } report
-            && GrowthRules.Objection(report, keyspace, keyspace.DataRole.IsWhole && layout.RewritesRows) is { } reason
+            && GrowthRules.Objection(report, keyspace, rewritesRows, NameOf) is { } reason
                 ? Refusal(reason)
                 : null;
     }
@@ -109,4 +111,6 @@ internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
         if (read.View is not { } view) { return false; }
         using (view) { return served.Kinds.Find(keyspace.Machine)?.Slots?.MaySplit(view) == false; }
     }
+
+    private string NameOf(NodeId member) => MemberNames.Of(_node)[member];
 }

@@ -12,20 +12,25 @@ public static class GrowthRules
     /// <param name="report">The map and the members.</param>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="rewritesRows">True if all its rows will be written again.</param>
-    public static string? Objection(PlacementReport report, Keyspace keyspace, bool rewritesRows)
+    /// <param name="nameOf">Names a member. Default: by its id.</param>
+    public static string? Objection(
+        PlacementReport report, Keyspace keyspace, bool rewritesRows, Func<NodeId, string>? nameOf = null)
     {
         ArgumentNullException.ThrowIfNull(report);
         ArgumentNullException.ThrowIfNull(keyspace);
         long[] sizes = SizesOf(report.Held(), keyspace);
-        return LacksQuota(keyspace, sizes) ? NoQuota : DiskShortage(report, keyspace, rewritesRows ? sizes[0] : 0);
+        return LacksQuota(keyspace, sizes)
+            ? NoQuota
+            : DiskShortage(report, keyspace, rewritesRows ? sizes[0] : 0, nameOf ?? IdOf);
     }
 
     /// <summary>Returns what the next step of a growth waits for; null if nothing.</summary>
-    public static string? Obstacle(PlacementReport report, Keyspace keyspace)
+    public static string? Obstacle(PlacementReport report, Keyspace keyspace, Func<NodeId, string>? nameOf = null)
     {
         ArgumentNullException.ThrowIfNull(report);
         ArgumentNullException.ThrowIfNull(keyspace);
-        if (DiskShortage(report, keyspace, bytes: 0) is { } shortage) { return shortage; }
+        nameOf ??= IdOf;
+        if (DiskShortage(report, keyspace, bytes: 0, nameOf) is { } shortage) { return shortage; }
         Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report.Current().Held();
         long[] sizes = SizesOf(held, keyspace);
         if (keyspace is { DataRole.IsWhole: true, ConvertedPercent: < 100 })
@@ -36,7 +41,7 @@ public static class GrowthRules
         // A split ends only when every voter has done its part.
         if (HoldersOf(report, keyspace).FirstOrDefault(static member => !member.IsHeard) is { } silent)
         {
-            return $"member {silent.Node.Value:x} is unreachable; start or remove it";
+            return $"member {nameOf(silent.Node)} is unreachable; start or remove it";
         }
 
         return keyspace.Splitting is not null ? null
@@ -59,11 +64,14 @@ public static class GrowthRules
     // Both halves of a split count the files of the whole until they have rewritten them.
     private static bool LacksQuota(Keyspace keyspace, long[] sizes) => IsNearQuota(keyspace, sizes.Sum() + sizes.Max());
 
-    private static string? DiskShortage(PlacementReport report, Keyspace keyspace, long bytes) =>
+    private static string IdOf(NodeId member) => $"{member.Value:x}";
+
+    private static string? DiskShortage(
+        PlacementReport report, Keyspace keyspace, long bytes, Func<NodeId, string> nameOf) =>
         HoldersOf(report, keyspace).FirstOrDefault(member => member is { IsHeard: true, Load: { TotalBytes: > 0 } load }
             && new MemberDisk(load.TotalBytes, load.FreeBytes - bytes, member.RefusesWrites).Level == SpaceLevel.Scarce)
             is { } full
-            ? $"member {full.Node.Value:x} has too little free disk space"
+            ? $"member {nameOf(full.Node)} has too little free disk space"
                 + (bytes > 0 ? " for a second copy of the keyspace" : "") + "; free some, or move its replica"
             : null;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Quorate.Cli;
 using Quorate.Client.Calls;
+using Quorate.Doors;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Rpc;
 
@@ -17,6 +18,7 @@ internal sealed class KeyspaceGrowth(RpcClient client, string name, TimeSpan wai
     private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(45);
 
     private int _wanted;
+    private string? _note;
 
     /// <summary>Describes how far a keyspace has grown; empty if it is not growing.</summary>
     public static string Progress(KeyspaceInfo keyspace) => keyspace.WantedShards == 0 ? ""
@@ -30,8 +32,9 @@ internal sealed class KeyspaceGrowth(RpcClient client, string name, TimeSpan wai
     /// <param name="stop">Stops waiting.</param>
     public async Task<KeyspaceResponse> BeginAsync(int? shards, bool endsChanges, CancellationToken stop)
     {
-        _wanted = shards
-            ?? Math.Max(await GroupCount.ChooseAsync(client, wait, stop), (await FindAsync(stop))?.Parts.Count ?? 0);
+        KeyspaceInfo? before = await FindAsync(stop);
+        _wanted = shards ?? Math.Max(await GroupCount.ChooseAsync(client, wait, stop), before?.Parts.Count ?? 0);
+        _note = before is { Groups: 0 } && _wanted > 1 ? DoorTable.Kinds.Catalog.Find(before.Kind)?.ShardingNote : null;
         try
         {
             return await AskAsync();
@@ -51,6 +54,7 @@ internal sealed class KeyspaceGrowth(RpcClient client, string name, TimeSpan wai
     /// <exception cref="CliException">The growth or the waiting has ended early.</exception>
     public async Task WaitAsync(TimeSpan limit, TextWriter progress, CancellationToken stop)
     {
+        if (_note is not null) { progress.WriteLine($"Note: {_note}"); }
         long start = Stopwatch.GetTimestamp();
         (long answeredAt, long printedAt, string printed) = (start, start, "");
         while (true)

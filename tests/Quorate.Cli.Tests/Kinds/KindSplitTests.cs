@@ -113,7 +113,9 @@ public sealed class KindSplitTests
             Assert.Contains(name, cluster.NodeOf("a").Keyspaces.Told.AsEnumerable());
         }
 
-        await cluster.RunAsync("keyspace update one --shards 2 --changes off --auto-split off");
+        Assert.Matches(
+            "Note: In a sharded keyspace",
+            await cluster.RunAsync("keyspace update one --shards 2 --changes off --auto-split off"));
         Assert.True(cluster.NodeOf("a").Keyspaces.Find("one") is { Groups.Length: 2, AutoSplit.IsOn: false });
         await cluster.NodeOf("a").CallAsync(static core => core.Level = FeatureLevel.FifthRelease - 1);
         await IsRefusedAsync("three --shards 4", "not all members");

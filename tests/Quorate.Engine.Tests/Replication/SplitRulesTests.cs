@@ -163,6 +163,7 @@ public sealed class SplitRulesTests
         Assert.Null(GrowthRules.Obstacle(report, whole));
         Assert.Null(GrowthRules.Obstacle(silent, whole with { ConvertedPercent = 50 }));
         Assert.Matches("member 2 is unreachable", GrowthRules.Obstacle(silent, whole));
+        Assert.Matches("member b is unreachable", GrowthRules.Obstacle(silent, whole, static _ => "b"));
 
         PlacementReport With(Func<NodeFacts, NodeFacts> change) =>
             report with { Nodes = report.Nodes.SetItem(1, change(report.Nodes[1])) };

@@ -39,6 +39,14 @@ public sealed class PlacementReportTests
         Assert.Null(Objection(joined, isForced: false));
     }
 
+    [Fact]
+    public void Keyspaces_that_the_map_does_not_show_yet_count_for_the_next_one()
+    {
+        PlacementReport report = new PlannedCluster(3, shards: 0, copies: 1).Report();
+        var pending = new PendingPlaces(new FakeTime());
+        Assert.Distinct("abc".Select(name => pending.Choose(report, $"{name}", copies: 1).Single()));
+    }
+
     // Goal: groups that lack copies, or their majority, are seen as soon as members are silent.
     [Fact]
     public void Groups_that_lack_something_are_told()

@@ -25,6 +25,9 @@ public static class RedisKind
         Dumps = new RecordDumpContent(
             new SlotLayout(), DumpedRows.IsWellFormed, levelOf: DumpedRows.LevelOf, describeLoss: LostRows.Describe),
         Slots = new SlotLayout(),
+        ShardingNote = "In a sharded keyspace, a transaction across slots writes at most 20 MiB, MULTI refuses CONFIG "
+            + "SET and ACL, scripts cannot read INFO keyspace, and there is no change topic. See 'Commands in a "
+            + "sharded keyspace' in docs/protocols/redis.md.",
         Journal = new Journal(),
         LimitMemory = MemoryLimit.Command,
         EvictionPolicies = [.. Enum.GetValues<EvictionPolicy>().Select(MemoryLimit.NameOf)],

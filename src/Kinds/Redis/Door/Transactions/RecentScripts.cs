@@ -56,24 +56,33 @@ internal sealed class RecentScripts
         return (user.Judge(spec, words) ?? user.Judge(CommandTable.Resolve(eval)!, eval)) is null ? eval : null;
     }
 
-    /// <summary>True if an EVALSHA calls a script that <see cref="LoadAsync"/> has not stored in all shards.</summary>
+    /// <summary>True if a command names a script that <see cref="LoadAsync"/> has not stored in all shards.</summary>
     public bool IsUnloaded(Arguments words)
     {
-        lock (_gate) { return _unloaded.Count > 0 && HashIn(words) is { } hash && _unloaded.Contains(hash); }
+        lock (_gate)
+        {
+            return _unloaded.Count > 0
+                && CallsOf(words).Any(call => HashIn(call) is { } hash && _unloaded.Contains(hash));
+        }
     }
 
-    /// <summary>Stores the script of an EVALSHA in all shards, once. A shard that fails answers NOSCRIPT.</summary>
-    public async ValueTask LoadAsync(RedisKeyspace keyspace, Arguments call, AccessUser user)
+    /// <summary>
+    /// Stores the scripts of an EVALSHA or SCRIPT EXISTS in all shards, once. A shard that fails answers NOSCRIPT.
+    /// </summary>
+    public async ValueTask LoadAsync(RedisKeyspace keyspace, Arguments words, AccessUser user)
     {
-        if (!IsUnloaded(call) || Expand(call, user) is not { } eval) { return; }
-        ReadOnlyMemory<byte> command = LoadCommand(eval[1]);
-        Task[] loading =
-        [
-            .. keyspace.Shards.Select(
-                shard => keyspace.ShardClient.ProposeOrWaitAsync(shard, command).AsTask()),
-        ];
-        foreach (Task one in loading) { await one.ConfigureAwait(false); }
-        lock (_gate) { _unloaded.Remove(HashIn(call)!); }
+        foreach (Arguments call in CallsOf(words))
+        {
+            if (!IsUnloaded(call) || Expand(call, user) is not { } eval) { continue; }
+            ReadOnlyMemory<byte> command = LoadCommand(eval[1]);
+            Task[] loading =
+            [
+                .. keyspace.Shards.Select(
+                    shard => keyspace.ShardClient.ProposeOrWaitAsync(shard, command).AsTask()),
+            ];
+            foreach (Task one in loading) { await one.ConfigureAwait(false); }
+            lock (_gate) { _unloaded.Remove(HashIn(call)!); }
+        }
     }
 
     /// <summary>Returns the log command that stores a script.</summary>
@@ -115,6 +124,21 @@ internal sealed class RecentScripts
             batch.Add(words);
         });
         return batch;
+    }
+
+    // SCRIPT EXISTS says for each hash whether an EVALSHA would find its script.
+    private static IEnumerable<Arguments> CallsOf(Arguments words)
+    {
+        return CommandTable.Resolve(words)!.Name == "script|exists"
+            ? Enumerable.Range(2, words.Count - 2).Select(CallOf)
+            : [words];
+
+        Arguments CallOf(int place)
+        {
+            var call = new Arguments();
+            call.Set("EVALSHA"u8.ToArray(), words[place].ToArray(), "0"u8.ToArray());
+            return call;
+        }
     }
 
     private static string? HashIn(Arguments words) =>
