@@ -35,7 +35,7 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
               summary: a cannot write its audit log
-              description: It confirms no audited change. Free space, or repair the destination.
+              description: It refuses audited changes. Free space, or repair the destination.
       - {eval_time: 9m, alertname: QuorateAuditEventsDropped}
       - eval_time: 12m
         alertname: QuorateAuditEventsDropped

@@ -225,7 +225,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot write its audit log"
-          description: It confirms no audited change. Free space, or repair the destination.
+          description: It refuses audited changes. Free space, or repair the destination.
       - alert: QuorateAuditEventsDropped
         expr: increase(quorate_audit_events_dropped_total[15m]) > 0
         labels: {severity: warning}

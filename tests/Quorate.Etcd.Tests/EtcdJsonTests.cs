@@ -126,7 +126,7 @@ public class EtcdJsonTests
         Assert.Equal("200 ok\n", await door.Get("/livez"));
         Assert.Equal(
             "200 [+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\n"
-            + "[+]disk_space ok\n[+]disk_sync ok\n[+]background_tasks ok\nok\n",
+            + "[+]disk_space ok\n[+]disk_sync ok\n[+]background_tasks ok\n[+]audit_log ok\nok\n",
             await door.Get("/readyz?verbose"));
         Assert.Equal("405 Method Not Allowed\n", await door.Post("/health", ""));
         Assert.StartsWith("405 ", await door.Get("/v3/kv/range"), StringComparison.Ordinal);

@@ -189,9 +189,10 @@ public sealed class DashboardServer : IFrontDoor
         AuditReceipt line;
         try
         {
-            answer = refusal is null
-                ? await CallAsync(context, route, session, body, problem)
-                : DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, refusal);
+            answer = refusal is not null ? DashboardAnswer.Refuse(StatusCodes.Status403Forbidden, refusal)
+                : _host.Options.Audit.Refuses(AuditClass.Admin, keyspace)
+                ? DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, AuditLog.Refusal)
+                : await CallAsync(context, route, session, body, problem);
         }
         finally
         {
@@ -201,9 +202,8 @@ public sealed class DashboardServer : IFrontDoor
         _log.Write(
             answer.Status < 400 ? LogSeverity.Info : LogSeverity.Warning, "admin-action",
             new("action", route.Path), new("user", session.User), new("from", session.From), new("outcome", answer.Outcome ?? (answer.Status < 400 ? "done" : "refused")));
-        return answer.Status >= 400 || await line.WaitAsync()
-            ? answer
-            : DashboardAnswer.Refuse(StatusCodes.Status503ServiceUnavailable, AuditReceipt.Failure);
+        if (answer.Status < 400) { await line.WaitAsync(); }
+        return answer;
     }
 
     // Some pages read a replica without passing through its door.

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Node;
+using Quorate.Node.Health;
 using Quorate.Node.Logging;
 
 namespace Quorate.Doors.Audit;
@@ -15,6 +16,10 @@ internal sealed class AuditLog : IAsyncDisposable
 {
     /// <summary>The number of different logins, and of different refusals, that get a line in one window.</summary>
     public const int MaxDistinct = 2000;
+
+    /// <summary>The error for a request that the log <see cref="Refuses"/>.</summary>
+    public const string Refusal = "The member cannot write its audit log, so it has not run this request. Use another "
+        + "member, or repair the destination of --audit-log.";
 
     /// <summary>The time within which repeats are counted.</summary>
     public static readonly TimeSpan Window = TimeSpan.FromMinutes(1);
@@ -55,7 +60,7 @@ internal sealed class AuditLog : IAsyncDisposable
     /// <summary>The number of events that were lost to a limit or to a failure of the destination.</summary>
     public long Dropped => Interlocked.Read(ref _dropped);
 
-    /// <summary>True while the destination fails, so that no audited change is confirmed.</summary>
+    /// <summary>True while the destination fails or hangs, so that recorded changes are refused.</summary>
     public bool IsFailing => _writer is { IsFailing: true };
 
     /// <summary>The keyspaces whose reads and writes are recorded. An asterisk stands for all.</summary>
@@ -69,6 +74,15 @@ internal sealed class AuditLog : IAsyncDisposable
     public bool Wants(AuditClass sort, string keyspace, AuditOutcome outcome = AuditOutcome.Ok) => IsOn
         && (sort == AuditClass.Admin || outcome == AuditOutcome.Denied
             || (sort != AuditClass.Session && RecordsData(keyspace)));
+
+    /// <summary>True if a request must get <see cref="Refusal"/>. A door asks this before the request runs.</summary>
+    public bool Refuses(AuditClass sort, string keyspace) =>
+        IsFailing && (sort == AuditClass.Admin || (sort == AuditClass.Write && RecordsData(keyspace)));
+
+    /// <summary>Returns the member's health problem while the log fails.</summary>
+    public IEnumerable<HealthProblem> Problems() => IsFailing
+        ? [new(HealthProblem.AuditLog, "the audit log cannot be written, so the changes that it records are refused")]
+        : [];
 
     /// <summary>Records a login, or an event that the log <see cref="Wants"/>.</summary>
     /// <returns>What the reply to a change must wait for.</returns>
@@ -164,7 +178,7 @@ internal sealed class AuditLog : IAsyncDisposable
     {
         if (TryEnqueue(body, count, isUrgent, isChange) is { } receipt) { return receipt; }
         Interlocked.Add(ref _dropped, count);
-        return isChange ? AuditReceipt.Dropped : default;
+        return default;
     }
 
     private AuditReceipt? TryEnqueue(string body, long count, bool isUrgent, bool isChange = false) =>

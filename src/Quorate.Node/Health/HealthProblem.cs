@@ -17,6 +17,9 @@ public sealed record HealthProblem(string Check, string Reason, string? Keyspace
     /// <summary>The check that fails while a background task fails or the node's loop stands still.</summary>
     public const string BackgroundTasks = "background_tasks";
 
+    /// <summary>The check that fails while the audit log cannot be written.</summary>
+    public const string AuditLog = "audit_log";
+
     /// <summary>The check that fails for a keyspace that has reached its quota.</summary>
     public const string Quota = "quota";
 
@@ -27,5 +30,5 @@ public sealed record HealthProblem(string Check, string Reason, string? Keyspace
     public bool IsLatent { get; init; }
 
     /// <summary>The checks that concern the whole member.</summary>
-    public static ImmutableArray<string> MemberChecks { get; } = [DiskSpace, DiskSync, BackgroundTasks];
+    public static ImmutableArray<string> MemberChecks { get; } = [DiskSpace, DiskSync, BackgroundTasks, AuditLog];
 }

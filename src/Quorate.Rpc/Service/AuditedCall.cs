@@ -14,13 +14,16 @@ namespace Quorate.Rpc;
 internal readonly struct AuditedCall(
     ServedKeyspace served, string path, AuditClass sort, RpcCall call, bool isStream = false)
 {
+    /// <summary>The error for a change while the log fails. Its status says that nothing has happened.</summary>
+    public static readonly RpcError Refusal = new(GrpcStatus.FailedPrecondition, AuditLog.Refusal);
+
     // The call may end the caller's own token, or outlast it.
     private readonly string _user =
         served.Member.Audit.Wants(sort, served.Name, isStream ? AuditOutcome.Denied : AuditOutcome.Ok)
             ? served.Access.NameOf(call)
             : "";
 
-    /// <summary>Awaits a unary call, and records it. A change succeeds only with its line on the disk.</summary>
+    /// <summary>Awaits a unary call, and records it. The success of a change waits for its line.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<RpcResult> WatchAsync(
         IMessage? request, ValueTask<RpcResult> serving, bool onlyReads = false)
@@ -29,13 +32,8 @@ internal readonly struct AuditedCall(
         AuditReceipt line;
         try { result = await serving.ConfigureAwait(false); }
         finally { line = End(request, result.Error); }
-        if (onlyReads || result.Error is not null || await line.WaitAsync().ConfigureAwait(false)) { return result; }
-        if (result.Parts is { } parts)
-        {
-            await parts.Messages.AnyAsync().ConfigureAwait(false); // Only an enumeration returns their memory.
-        }
-
-        return new RpcError(GrpcStatus.ResourceExhausted, AuditReceipt.Failure); // Clients do not retry this status.
+        if (!onlyReads && result.Error is null) { await line.WaitAsync().ConfigureAwait(false); }
+        return result;
     }
 
     /// <summary>Records the call, unless another member takes it over.</summary>

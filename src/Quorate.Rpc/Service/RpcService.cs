@@ -1,7 +1,9 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Quorate.Core;
+using Quorate.Doors.Audit;
 using Quorate.Doors.Limits;
+using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Node;
 
 namespace Quorate.Rpc;
@@ -57,11 +59,15 @@ internal sealed partial class RpcService
     public RpcError Failed(string rpc, Exception exception) => Served.Failed(rpc, exception);
 
     /// <summary>Serves one unary RPC.</summary>
-    public ValueTask<RpcResult> Serve(UnaryRpc rpc, IMessage request, RpcCall call) =>
-        Served.Member.Audit.IsOn
-            ? new AuditedCall(Served, rpc.Path, AuditedRpcs.ClassOf(rpc, request), call)
-                .WatchAsync(request, Dispatch(rpc, request, call), rpc.OnlyReads)
-            : Dispatch(rpc, request, call);
+    public ValueTask<RpcResult> Serve(UnaryRpc rpc, IMessage request, RpcCall call)
+    {
+        AuditLog log = Served.Member.Audit;
+        if (!log.IsOn) { return Dispatch(rpc, request, call); }
+        AuditClass sort = AuditedRpcs.ClassOf(rpc, request);
+        bool isRefused = log.Refuses(sort, Served.Name) && !rpc.OnlyReads && request is not AuthenticateRequest;
+        return new AuditedCall(Served, rpc.Path, sort, call)
+            .WatchAsync(request, isRefused ? new(AuditedCall.Refusal) : Dispatch(rpc, request, call), rpc.OnlyReads);
+    }
 
     private ValueTask<RpcResult> Dispatch(UnaryRpc rpc, IMessage request, RpcCall call) =>
         call.Reads is not null && ObjectionTo(call.Reads) is { } objection ? new(objection)

@@ -8,12 +8,19 @@ namespace Quorate.Rpc.Transactions;
 /// <summary>Records the requests of the transaction API in the audit log, with a line for each part.</summary>
 internal static class AuditedParts
 {
-    /// <summary>Replaces a success whose lines are not stored.</summary>
-    public static readonly TransactionError NotStored = new(503, "outcome-unknown", AuditReceipt.Failure);
+    /// <summary>The error for a change while the log fails.</summary>
+    public static readonly TransactionError Refusal = new(429, "unavailable", AuditLog.Refusal);
+
+    /// <summary>True if a transaction must get <see cref="Refusal"/>.</summary>
+    public static bool Refuses(PartPlanning planning, RequestedTransaction request) =>
+        planning.Log.IsFailing && request.Parts.Any(part => planning.Log.Refuses(AuditClass.Write, part.Keyspace));
+
+    /// <summary>Says the same of a request for messages.</summary>
+    public static bool Refuses(PartPlanning planning, MessageQuestion question) =>
+        planning.Log.Refuses(EventOf(question).Class, question.Keyspace);
 
     /// <summary>Records a transaction. A null status means that it has ended without an answer.</summary>
-    /// <returns>False if the client must get <see cref="NotStored"/>.</returns>
-    public static async ValueTask<bool> RecordAsync(
+    public static async ValueTask RecordAsync(
         PartPlanning planning, RequestedTransaction request, TransactionCall call, int? status)
     {
         AuditReceipt lines = default;
@@ -26,28 +33,30 @@ internal static class AuditedParts
                 planning.Log.Write(audited with { User = user, Details = [.. DetailsOf(planning, part)] }));
         }
 
-        return status is not < 400 || await lines.WaitAsync().ConfigureAwait(false);
+        if (status < 400) { await lines.WaitAsync().ConfigureAwait(false); }
     }
 
     /// <summary>Does the same for a request for messages.</summary>
-    public static async ValueTask<bool> RecordAsync(
+    public static async ValueTask RecordAsync(
         PartPlanning planning, MessageQuestion question, TransactionCall call, int? status)
     {
-        (string name, AuditClass sort) = question.Action switch
-        {
-            MessageAction.Receive => ("messages-receive", AuditClass.Read),
-            MessageAction.Reject => ("messages-reject", AuditClass.Write),
-            MessageAction.Leave => ("messages-leave", AuditClass.Session),
-            _ => (AuditTerms.EventOf($"messages.{question.Action}"), AuditClass.Admin),
-        };
-        if (Describe(planning, name, sort, question.Login.Part, call, status) is not { } audited) { return true; }
+        (string name, AuditClass sort) = EventOf(question);
+        if (Describe(planning, name, sort, question.Login.Part, call, status) is not { } audited) { return; }
         AuditReceipt line = planning.Log.Write(audited with
         {
             User = await planning.UserOfAsync(question.Login.Part).ConfigureAwait(false),
             Details = [.. AuditTerms.Pick(question.Body, "topic", "group", "vhost", "queue")],
         });
-        return status is not < 400 || await line.WaitAsync().ConfigureAwait(false);
+        if (status < 400) { await line.WaitAsync().ConfigureAwait(false); }
     }
+
+    private static (string Name, AuditClass Class) EventOf(MessageQuestion question) => question.Action switch
+    {
+        MessageAction.Receive => ("messages-receive", AuditClass.Read),
+        MessageAction.Reject => ("messages-reject", AuditClass.Write),
+        MessageAction.Leave => ("messages-leave", AuditClass.Session),
+        _ => (AuditTerms.EventOf($"messages.{question.Action}"), AuditClass.Admin),
+    };
 
     private static AuditEvent? Describe(
         PartPlanning planning, string name, AuditClass sort, RequestedPart part, TransactionCall call, int? status)

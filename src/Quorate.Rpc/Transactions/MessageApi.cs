@@ -54,13 +54,11 @@ internal sealed class MessageApi(
 
         if (node.Level < FeatureLevel.FifthRelease) { return TransactionAnswer.Of(NotUpgraded()); }
         KeyspaceThrottle? throttle = KeyspaceThrottles.Of(node, scheduler).Find(question.Keyspace);
-        TransactionAnswer answer = await GuardAsync(AdmitAsync, call.Stop).ConfigureAwait(false);
+        TransactionAnswer answer = AuditedParts.Refuses(Planning, question)
+            ? TransactionAnswer.Of(AuditedParts.Refusal)
+            : await GuardAsync(AdmitAsync, call.Stop).ConfigureAwait(false);
         int? status = answer.Status == 429 && call.Stop.IsCancellationRequested ? null : answer.Status;
-        if (!await AuditedParts.RecordAsync(Planning, question, call, status).ConfigureAwait(false))
-        {
-            answer = TransactionAnswer.Of(AuditedParts.NotStored);
-        }
-
+        await AuditedParts.RecordAsync(Planning, question, call, status).ConfigureAwait(false);
         throttle?.Count(received: body.Length, sent: answer.Body.Length);
         return answer;
 

@@ -83,14 +83,17 @@ internal sealed class TransactionApi(
         }
 
         TransactionAnswer? answer = null;
-        bool isStored;
-        try { answer = await RunAsync(request, call).ConfigureAwait(false); }
+        try
+        {
+            answer = AuditedParts.Refuses(planning, request)
+                ? TransactionAnswer.Of(AuditedParts.Refusal)
+                : await RunAsync(request, call).ConfigureAwait(false);
+        }
         finally
         {
-            isStored = await AuditedParts.RecordAsync(planning, request, call, answer?.Status).ConfigureAwait(false);
+            await AuditedParts.RecordAsync(planning, request, call, answer?.Status).ConfigureAwait(false);
         }
 
-        if (!isStored) { answer = TransactionAnswer.Of(AuditedParts.NotStored); }
         foreach (KeyspaceThrottle throttle in throttles)
         {
             throttle.Count(received: body.Length / throttles.Length, sent: answer.Length / throttles.Length);

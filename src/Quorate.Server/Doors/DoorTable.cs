@@ -80,6 +80,7 @@ internal static class DoorTable
         {
             DataKeyspaces = settings.Door.AuditData,
         };
+        node.AddHealthCheck(audit.Problems);
         return DoorHost.StartAsync(
             new DoorHostOptions
             {

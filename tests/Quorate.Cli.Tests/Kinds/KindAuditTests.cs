@@ -67,7 +67,7 @@ public sealed class KindAuditTests
 
     [Fact]
     [ExpectsErrors("audit-log-failed")]
-    public async Task No_change_is_confirmed_without_its_line()
+    public async Task A_failing_log_refuses_changes_before_they_take_effect()
     {
         await using var cluster = new KindCluster(Kinds, "a") { IsSteady = true };
         string named = string.Join(',', Kinds.Select(static kind => kind.Name));
@@ -76,29 +76,47 @@ public sealed class KindAuditTests
         cluster.Settings = [.. cluster.Settings, (SettingKeys.SchemaRegistryListen, registry.Authority)];
         await cluster.CreateAsync();
         await ForAllAsync(static (kind, client) => new Ledger(kind).BeginAsync(client));
+        using KindConnection redis = cluster.Connect(RightsCluster.Sample("redis"), "a");
+        await redis.SendAsync([.. RedisSample.Command("MULTI"), .. RedisSample.Command("FLUSHALL")]);
+        Assert.Equal(("+OK", "+QUEUED"), (await redis.ReadLineAsync(), await redis.ReadLineAsync()));
         await Eventually.HoldsAsync(() =>
         {
             File.Delete(cluster.PathOf(Log));
             Directory.CreateDirectory(cluster.PathOf(Log));
         });
+
+        // This change has taken effect when the member notices the failure.
+        await cluster.RunAsync("role add first");
+        using var web = new HttpClient();
+        using HttpResponseMessage ready = await web.GetAsync(new Uri($"{cluster.ClientUrl("a")}/readyz"));
+        Assert.Contains("[-]audit_log", await ready.Content.ReadAsStringAsync());
+        Assert.Contains("the audit log cannot be written", (await cluster.TryRunAsync("health")).Output);
         await ForAllAsync(async (kind, client) =>
         {
-            Assert.NotEqual([Answer.Done], await Ledger.SendAsync(kind, client, Value));
-            if (kind.TransactionWrite is not null) { Assert.Equal(503, await CommitAsync(cluster, "a", kind)); }
+            Assert.NotEqual([Answer.Done], await Ledger.SendAsync(kind, client, "no:refused"));
+            if (kind.TransactionWrite is not null) { Assert.Equal(429, await CommitAsync(cluster, "a", kind)); }
         });
+        await redis.SendAsync(RedisSample.Command("EXEC"));
+        Assert.StartsWith("-EXECABORT", await redis.ReadLineAsync());
         using KindConnection http = cluster.Connect(RightsCluster.Sample("amqp"), "a");
         Assert.Equal(503, (await http.CallAsync("PUT /api/vhosts/shop")).Status);
         Assert.Contains("cannot write its audit log", (await cluster.TryRunAsync("role add app")).Output);
-        using var web = new HttpClient();
         using var level = new StringContent("""{"compatibility":"NONE"}""", null, "application/json");
         using HttpResponseMessage answer = await web.PutAsync(registry, level);
         Assert.Contains("cannot write its audit log", await answer.Content.ReadAsStringAsync());
         await cluster.RunAsync("kv put unaudited value");
 
         Directory.Delete(cluster.PathOf(Log));
+        await Eventually.TrueAsync(() => cluster.NodeOf("a").Problems.Count == 0);
         await ForAllAsync(static async (kind, client) =>
-            Assert.Equal([Answer.Done], await Ledger.SendAsync(kind, client, Value)));
-        Expect(Read(cluster), "role-add ok role=app");
+        {
+            Assert.Equal([Answer.Done], await Ledger.SendAsync(kind, client, Value));
+            Assert.Equal(["0:vvvvvvvv", Value], await kind.ReadAsync(client));
+        });
+        await cluster.RunAsync("role add app");
+        Assert.Equal(201, (await http.CallAsync("PUT /api/vhosts/shop")).Status);
+        Assert.DoesNotContain("NONE", await web.GetStringAsync(registry));
+        Expect(Read(cluster), "role-add ok role=first", "role-add failed role=app");
 
         Task ForAllAsync(Func<KindSample, KindConnection, Task> run) => Task.WhenAll(Kinds.Select(async kind =>
         {

@@ -152,25 +152,63 @@ public sealed class AuditLogTests
         await using var audit = new AuditLog(Append, member: 1, _log, _time) { DataKeyspaces = ["*"] };
         Assert.False(audit.Write(Change with { Class = AuditClass.Read }).IsDue);
         await Eventually.TrueAsync(() => !flushes.IsEmpty);
-        Task<bool> late = audit.Write(Change).WaitAsync().AsTask();
-        _time.Advance(AuditReceipt.Timeout);
-        Assert.False(await late);
-
-        AuditReceipt write = audit.Write(Change with { Class = AuditClass.Write });
-        Task<bool> stored = write.WaitAsync().AsTask();
+        Task first = audit.Write(Change).WaitAsync();
+        Task second = audit.Write(Change with { Class = AuditClass.Write }).WaitAsync();
         disk.Release();
         await Eventually.TrueAsync(() => flushes.Count == 2);
-        Assert.False(stored.IsCompleted);
+        Assert.False(first.IsCompleted || second.IsCompleted);
         disk.Release();
-        Assert.True(await stored);
+        await Task.WhenAll(first, second);
         Assert.Equal([false, true], flushes);
-        Assert.False(await AuditReceipt.Dropped.And(write).WaitAsync());
 
         void Append(ReadOnlySpan<byte> lines, bool flush)
         {
             flushes.Enqueue(flush);
             disk.Wait();
         }
+    }
+
+    [Fact]
+    public async Task A_destination_that_hangs_releases_the_running_changes_and_refuses_later_ones()
+    {
+        using var disk = new SemaphoreSlim(0);
+        using var called = new SemaphoreSlim(0);
+        await using var audit = new AuditLog(Append, member: 1, _log, _time) { DataKeyspaces = ["orders"] };
+        Task running = audit.Write(Change).WaitAsync();
+        await called.WaitAsync(TestContext.Current.CancellationToken);
+        Assert.False(audit.Refuses(AuditClass.Admin, "default"));
+        _time.Advance(AuditWriter.StallTimeout);
+        await running;
+        Assert.True(audit.Refuses(AuditClass.Admin, "default") && audit.Refuses(AuditClass.Write, "orders"));
+        Assert.False(audit.Refuses(AuditClass.Write, "default") || audit.Refuses(AuditClass.Read, "orders"));
+        Assert.Equal("audit_log", Assert.Single(audit.Problems()).Check);
+
+        disk.Release();
+        await Eventually.TrueAsync(() => !audit.IsFailing);
+        Assert.Single(_lines);
+
+        void Append(ReadOnlySpan<byte> lines, bool flush)
+        {
+            called.Release();
+            disk.Wait();
+            Take(lines, flush);
+        }
+    }
+
+    [Fact]
+    public async Task Changes_are_refused_before_a_slow_destination_loses_a_line()
+    {
+        using var disk = new ManualResetEventSlim();
+        await using var audit = new AuditLog((_, _) => disk.Wait(), member: 1, _log, _time) { DataKeyspaces = ["*"] };
+        AuditEvent write = Change with
+        {
+            Class = AuditClass.Write,
+            Details = [.. Enumerable.Repeat(new LogField("key", new string('k', 256)), AuditLine.MaxDetails)],
+        };
+        while (!audit.Refuses(AuditClass.Write, "default") && audit.Dropped == 0) { audit.Write(write); }
+        disk.Set();
+        Assert.Equal(0, audit.Dropped);
+        await Eventually.TrueAsync(() => !audit.IsFailing);
     }
 
     [Fact]

@@ -25,7 +25,8 @@ public sealed partial class StatusPagesTests
         door.Node.HasLeader = false;
         Assert.Equal(
             "503 [+]data_corruption ok\n[+]serializable_read ok\n[-]linearizable_read failed: RAFT NO LEADER\n"
-            + "[+]non_learner ok\n[+]disk_space ok\n[+]disk_sync ok\n[+]background_tasks ok\n",
+            + "[+]non_learner ok\n[+]disk_space ok\n[+]disk_sync ok\n[+]background_tasks ok\n"
+            + "[+]audit_log ok\n",
             await door.Get("/readyz"));
         Assert.Equal("200 ok\n", await door.Get("/readyz?exclude=linearizable_read&exclude=unknown"));
         Assert.Equal("200 ok\n", await door.Get("/livez"));

@@ -118,12 +118,7 @@ internal sealed class TableConnection : AwsSession, IInlineCaller
                 }
             }
 
-            if (isServed && !await line.WaitAsync().ConfigureAwait(false))
-            {
-                error = DynamoDbException.Of(RequestOutcome.Unknown, AuditReceipt.Failure);
-                _response.Fail(error, DynamoDbException.Service);
-            }
-
+            if (isServed) { await line.WaitAsync().ConfigureAwait(false); }
             await SendAsync(call, body, error?.Status ?? 200).ConfigureAwait(false);
             outcome = error is null ? CallOutcome.Ok
                 : error is { Outcome: null, Status: < 500 } ? CallOutcome.Refused
@@ -189,6 +184,11 @@ internal sealed class TableConnection : AwsSession, IInlineCaller
         else { await call.LeaveThread(); }
 
         await _authenticator.IdentifyAsync(call, operation, hasBody: true).ConfigureAwait(false);
+        if (_keyspace.Audit.Refuses(operation.Audit, _keyspace.Name))
+        {
+            throw DynamoDbException.Of(RequestOutcome.NoShard, AuditLog.Refusal);
+        }
+
         call.Request = await _request.ParseAsync(call.Body).ConfigureAwait(false);
         for (int run = 1; ; run++)
         {

@@ -43,6 +43,9 @@ internal sealed class KafkaCall(KafkaSession session, KafkaApi api, short versio
     /// <summary>Records it in the audit log. It is null without a log, and for the steps of a login.</summary>
     public CallAudit? Audit => Session.AuditLog.IsOn && !Api.IsForStrangers ? field ??= new(this) : null;
 
+    /// <summary>True if the audit log fails, so that the request must change nothing.</summary>
+    public bool IsRefused => Session.AuditLog.Refuses(Api.Audit, Session.Keyspace.Name);
+
     /// <summary>How it ended, for metrics.</summary>
     public CallOutcome Outcome { get; private set; }
 
@@ -68,6 +71,10 @@ internal sealed class KafkaCall(KafkaSession session, KafkaApi api, short versio
         if (!isAllowed) { Audit?.Note(resource, name); }
         return isAllowed;
     }
+
+    /// <summary>Proposes a command of this request to the first shard, unless <see cref="IsRefused"/>.</summary>
+    public ValueTask<(StreamError Error, ReadOnlyMemory<byte> Reply)> ProposeAsync(ReadOnlyMemory<byte> command) =>
+        IsRefused ? new((StreamError.StorageError, default)) : Session.Keyspace.ProposeAsync(command, Session.Gone);
 
     /// <summary>Reads the request. Call it before the first await.</summary>
     public T Read<T>()

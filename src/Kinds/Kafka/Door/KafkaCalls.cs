@@ -1,5 +1,4 @@
 using Quorate.Core;
-using Quorate.Doors.Audit;
 using Quorate.Doors.Metrics;
 using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Wire;
@@ -83,11 +82,7 @@ internal static class KafkaCalls
             call.Audit?.Finish(failure);
         }
 
-        if (call.Audit is { } audit && !await audit.Lines.WaitAsync().ConfigureAwait(false))
-        {
-            throw new IOException(AuditReceipt.Failure); // The connection ends.
-        }
-
+        if (call.Audit is { } audit) { await audit.Lines.WaitAsync().ConfigureAwait(false); }
         if (!call.Api.MayOverlap) { call.Times = call.Session.TakeTimes(); }
         KafkaTrace.Note(call, begun, took);
         answer.End();

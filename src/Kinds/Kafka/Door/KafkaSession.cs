@@ -68,6 +68,9 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     /// <summary>The member's audit log.</summary>
     public AuditLog AuditLog => keyspace.Audit;
 
+    /// <summary>True while the audit log refuses produced batches.</summary>
+    public bool RefusesWrites => AuditLog.Refuses(AuditClass.Write, keyspace.Name);
+
     /// <summary>Records a request of this client in the audit log.</summary>
     /// <param name="name">The name of the event.</param>
     /// <param name="sort">Its class.</param>
@@ -225,6 +228,7 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
         _shardOrders ??= [];
         if (!_shardOrders.TryGetValue(shard, out ProposalOrder? order)) { _shardOrders[shard] = order = new(); }
         if (order.IsBroken) { return (StreamError.NotLeaderOrFollower, null); }
+        if (RefusesWrites) { return Ended(order, StreamError.StorageError, null); }
         if (keyspace.Node.Shows(shard))
         {
             buffers.Order = order;
@@ -247,6 +251,7 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
         ProposalOrder order = _order;
         if (keyspace.Find() is not { } shard) { return Ended(order, StreamError.NotLeaderOrFollower, null); }
         if (order.IsBroken) { return (StreamError.NotEnoughReplicas, null); }
+        if (RefusesWrites) { return Ended(order, StreamError.StorageError, null); }
 
         // A user's commands are always signed: one that had to be proposed again with a signature would lose its place.
         if (keyspace.Access.WasOff && Caller.User.Length == 0)

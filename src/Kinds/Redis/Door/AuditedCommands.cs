@@ -8,6 +8,9 @@ namespace Quorate.Redis.Door;
 /// <summary>Classifies commands for the audit log, and says what their lines show.</summary>
 internal static class AuditedCommands
 {
+    /// <summary>The error for a change while the log fails. Redis uses this prefix when it cannot save.</summary>
+    public const string Refusal = "MISCONF " + AuditLog.Refusal;
+
     private const int MaxWordBytes = 1024;
 
     private static readonly AuditClass[] Classes =
@@ -30,6 +33,10 @@ internal static class AuditedCommands
     /// <summary>True if a command gets a line even if it is allowed.</summary>
     public static bool IsWanted(RedisSession session, CommandSpec spec) =>
         session.Keyspace.Audit.IsOn && session.Keyspace.Audit.Wants(Classes[spec.Index], session.Keyspace.Name);
+
+    /// <summary>True if a command must get <see cref="Refusal"/>.</summary>
+    public static bool IsRefused(RedisSession session, CommandSpec spec) =>
+        session.Keyspace.Audit.IsFailing && session.Keyspace.Audit.Refuses(Classes[spec.Index], session.Keyspace.Name);
 
     /// <summary>True if the first of these replies refuses a command for lack of a login or a right.</summary>
     public static bool IsDenial(ReadOnlySpan<byte> replies) =>

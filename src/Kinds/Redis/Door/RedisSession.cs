@@ -442,7 +442,7 @@ internal sealed class RedisSession
             ? $"ERR Can't execute '{spec.Name}': " +
                 "only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
             : spec.IsPoll && !Transaction.IsOpen && HasLeft ? CommandBatch.LeftError
-            : Access.Objection(spec, words);
+            : Access.Objection(spec, words) ?? (AuditedCommands.IsRefused(this, spec) ? AuditedCommands.Refusal : null);
         if (error is null) { return false; }
         _reply.Error(error);
         return true;

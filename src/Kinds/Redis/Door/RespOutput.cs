@@ -157,7 +157,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         }
     }
 
-    /// <summary>Sends nothing more until a line is stored, and resets the connection if that fails.</summary>
+    /// <summary>Sends nothing more until a line is stored.</summary>
     public void HoldFor(AuditReceipt line)
     {
         if (!line.IsDue) { return; }
@@ -223,12 +223,11 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         return default;
     }
 
-    private async ValueTask<FlushResult> WaitForAuditAsync(AuditReceipt lines)
+    private static async ValueTask<FlushResult> WaitForAuditAsync(AuditReceipt lines)
     {
-        // The caller holds the lock, under which the connection must not be reset.
-        bool isStored = await lines.WaitAsync().AsTask().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        if (!isStored && !IsEnded) { Input?.Abort(); }
-        return new(isCanceled: false, isCompleted: !isStored);
+        // The caller holds the lock, and must release it before the output continues.
+        await lines.WaitAsync().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        return default;
     }
 
     // The caller holds the lock, here and below.

@@ -241,6 +241,13 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             return;
         }
 
+        if (transaction.IsAudited && HasRefusedChange(transaction.Batch))
+        {
+            Unwatch();
+            reply.Error($"EXECABORT Transaction discarded because of: {AuditedCommands.Refusal}");
+            return;
+        }
+
         int slot = transaction.Slot;
         foreach ((_, byte[] key, _) in _watched) { slot = CommandSlot.Join(slot, KeySlot.Of(key)); }
         bool isRouted = _keyspace.Sharded is not null && !transaction.IsUnrouted;
@@ -295,6 +302,14 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         {
             await InsertVerbsAsync(transaction).ConfigureAwait(false);
         }
+    }
+
+    // The audit log may have failed since the commands were queued.
+    private bool HasRefusedChange(CommandBatch batch)
+    {
+        bool isRefused = false;
+        batch.ForEach(words => isRefused |= AuditedCommands.IsRefused(session, CommandTable.Resolve(words)!));
+        return isRefused;
     }
 
     // A WATCH for each slot, if the session may use several.

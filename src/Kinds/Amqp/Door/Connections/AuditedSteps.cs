@@ -10,6 +10,16 @@ namespace Quorate.Amqp.Door.Connections;
 /// <summary>Records the methods of a connection in the audit log.</summary>
 internal static class AuditedSteps
 {
+    /// <summary>Refuses a change while the log fails. Its channel closes after the earlier requests' answers.</summary>
+    /// <exception cref="ProtocolException">The step must not run.</exception>
+    public static void Admit(Client client, in Step step)
+    {
+        QueueKeyspace keyspace = client.Keyspace;
+        if (!keyspace.Audit.IsFailing || !keyspace.Audit.Refuses(ClassOf(step), keyspace.Name)) { return; }
+        Record(client, step, AuditOutcome.Failed, ErrorCode.PreconditionFailed);
+        throw ProtocolException.Precondition(AuditLog.Refusal);
+    }
+
     /// <summary>Records a step, if the log wants it.</summary>
     /// <param name="client">The client.</param>
     /// <param name="step">The step.</param>
@@ -49,7 +59,8 @@ internal static class AuditedSteps
     private static AuditClass ClassOf(in Step step) => step.Method switch
     {
         _ when step.Operation < 0 || step.Has(StepTraits.Internal) => AuditClass.Session,
-        Method.BasicPublish or Method.BasicAck or Method.BasicNack or Method.BasicReject => AuditClass.Write,
+        Method.BasicPublish or Method.BasicAck or Method.BasicNack or Method.BasicReject or Method.TxCommit =>
+            AuditClass.Write,
         Method.BasicGet or Method.BasicConsume => AuditClass.Read,
         Method.ConnectionOpen or Method.ConnectionClose or Method.ChannelClose or Method.BasicQos or Method.BasicCancel
             or Method.BasicRecover or Method.BasicRecoverAsync => AuditClass.Session,

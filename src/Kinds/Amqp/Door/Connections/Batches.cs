@@ -79,7 +79,12 @@ internal sealed class Batches(Session session)
     private bool IsShort => _shortage is not null;
 
     /// <summary>Adds a step, and returns the writer to which the caller adds its one operation.</summary>
-    public BatchWriter Add(in Step step) => For(step).Add(step);
+    /// <exception cref="ProtocolException">The audit log refuses the step.</exception>
+    public BatchWriter Add(in Step step)
+    {
+        AuditedSteps.Admit(_client, step);
+        return For(step).Add(step);
+    }
 
     /// <summary>Adds a step that the door answers alone, after the earlier ones.</summary>
     public void AddLocal(in Step step) => For(step).AddLocal(step);

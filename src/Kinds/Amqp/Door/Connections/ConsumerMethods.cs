@@ -89,6 +89,7 @@ internal static class ConsumerMethods
         Session session, in Step step, Settlement how, (ulong Tag, long Delivery) message,
         ChannelTransaction? transaction)
     {
+        AuditedSteps.Admit(session.Client, step);
         if (transaction is not null) { transaction.Settle(step, how, message); }
         else { session.Batches.For(step).Settle(step, how, message.Delivery); }
         if (step.Channel!.LacksMemory) { session.Deliveries.MarkDue(step.Channel); }

@@ -56,7 +56,7 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Turns turns, 
     /// <summary>True while the frames wait for the audit log. Further answers would prolong that wait.</summary>
     public bool AwaitsAudit { get; private set; }
 
-    /// <summary>Sends nothing more until a line is stored, and breaks the connection if that fails.</summary>
+    /// <summary>Sends nothing more until a line is stored.</summary>
     public void HoldFor(AuditReceipt line) => _lines = _lines.And(line);
 
     /// <summary>Makes room for a message. If that fails, the connection gets a turn when it should try again.</summary>
@@ -172,8 +172,11 @@ internal sealed class Output(PipeWriter pipe, MemoryClient memory, Turns turns, 
         Frames.Consume(Frames.Length);
     }
 
-    private static async ValueTask<FlushResult> WaitAsync(AuditReceipt lines) =>
-        new(isCanceled: false, isCompleted: !await lines.WaitAsync().ConfigureAwait(false));
+    private static async ValueTask<FlushResult> WaitAsync(AuditReceipt lines)
+    {
+        await lines.WaitAsync().ConfigureAwait(false);
+        return default;
+    }
 
     private void Drop(StoredBody body)
     {

@@ -106,7 +106,11 @@ internal sealed class Publishing(Session session)
             default:
                 ChannelTransaction transaction =
                     channel.Transaction ?? throw ProtocolException.Precondition("channel is not transactional");
-                if (method == Method.TxCommit) { transaction.Commit(session.Batches); }
+                if (method == Method.TxCommit)
+                {
+                    AuditedSteps.Admit(session.Client, new(method, channel));
+                    transaction.Commit(session.Batches);
+                }
                 else { transaction.RollBack(channel.Unacknowledged); }
                 channel.Transaction = new(session.Id);
                 break;

@@ -41,11 +41,7 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
             AuditReceipt line;
             try { status = await api.AnswerAsync().ConfigureAwait(false); }
             finally { line = api.Audit(status); }
-            if (status < 400 && !await line.WaitAsync().ConfigureAwait(false))
-            {
-                status = api.Refuse(new(503, AuditReceipt.Failure));
-            }
-
+            if (status < 400) { await line.WaitAsync().ConfigureAwait(false); }
             api._request.Release();
             api._response.Json.Flush();
             await api._response.SendAsync(session.Response, status).ConfigureAwait(false);
@@ -191,6 +187,11 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
     private async ValueTask<AdminCall> CallAsync(
         ShardId shard, Target target, Func<AdminCall, ValueTask> serve, JsonElement fields = default)
     {
+        if (session.Keyspace.Audit.Refuses(_class, session.Keyspace.Name))
+        {
+            throw new ManagementException(503, AuditLog.Refusal);
+        }
+
         (INodeClient node, CancellationToken gone) = (session.Keyspace.Node, session.Transport.Gone);
         ReadResult read = await node.ReadAsync(shard, ReadLevel.Linearizable, gone).ConfigureAwait(false);
         using IReadView view = read.View ?? throw ManagementException.Of(read.Outcome);

@@ -57,11 +57,7 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
                 line = call.Audit(session.Keyspace, AmqpKind.Machine.Name, session.Address, asked, error, isServed);
             }
 
-            if (isServed && !await line.WaitAsync().ConfigureAwait(false))
-            {
-                output.Fail(error = SqsErrors.Of(RequestOutcome.Unknown, AuditReceipt.Failure));
-            }
-
+            if (isServed) { await line.WaitAsync().ConfigureAwait(false); }
             await SendAsync(call, error).ConfigureAwait(false);
             outcome = error is null ? CallOutcome.Ok
                 : error.Outcome is null ? CallOutcome.Refused
@@ -143,6 +139,11 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
             ? FormParameters.Parse(call.Head, call.Body.Span)
             : new JsonParameters(await _request.ParseAsync(call.Body).ConfigureAwait(false));
         SqsAction action = call.Action ??= ActionOfForm(call);
+        if (session.Keyspace.Audit.Refuses(action.Audit, session.Keyspace.Name))
+        {
+            throw SqsErrors.Of(RequestOutcome.NoShard, AuditLog.Refusal);
+        }
+
         try
         {
             await AnswerAsync().ConfigureAwait(false);

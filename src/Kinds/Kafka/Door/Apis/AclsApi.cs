@@ -36,7 +36,8 @@ internal static class AclsApi
         List<Acl> acls = [.. call.Read<CreateAclsRequest>().Creations.Select(AclOf)];
         var command = new ByteWriter();
         CreateAcls.Write(command, acls.Where(static acl => acl.Objection() is null));
-        (StreamError error, ReadOnlyMemory<byte> reply) = await call.Session.Keyspace.ProposeAsync(command.WrittenMemory, call.Session.Gone).ConfigureAwait(false);
+        (StreamError error, ReadOnlyMemory<byte> reply) =
+            await call.ProposeAsync(command.WrittenMemory).ConfigureAwait(false);
         if (error == StreamError.None) { error = (StreamError)new ByteReader(reply.Span).U16(); }
         var results = new List<CreateAclsResponse.Result>();
         foreach (Acl acl in acls)
@@ -56,7 +57,8 @@ internal static class AclsApi
         var command = new ByteWriter();
         DeleteAcls.Write(command, filters);
         call.Audit?.Begin([], "acl-delete");
-        (StreamError error, ReadOnlyMemory<byte> reply) = await call.Session.Keyspace.ProposeAsync(command.WrittenMemory, call.Session.Gone).ConfigureAwait(false);
+        (StreamError error, ReadOnlyMemory<byte> reply) =
+            await call.ProposeAsync(command.WrittenMemory).ConfigureAwait(false);
         List<List<Acl>> found = [];
         if (error == StreamError.None) { (error, found) = DeleteAcls.ReadReply(reply.Span); }
         if (!found.Exists(static acls => acls.Count > 0)) { call.Audit?.End(error); }

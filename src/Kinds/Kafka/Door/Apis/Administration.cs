@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Doors.Audit;
 using Quorate.Doors.Common;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Shards;
@@ -29,13 +30,16 @@ internal static class Administration
     {
         var command = new ByteWriter();
         write(command);
-        (StreamError error, ReadOnlyMemory<byte> reply) = await call.Session.Keyspace.ProposeAsync(command.WrittenMemory, call.Session.Gone).ConfigureAwait(false);
+        (StreamError error, ReadOnlyMemory<byte> reply) =
+            await call.ProposeAsync(command.WrittenMemory).ConfigureAwait(false);
         return (error is StreamError.NotEnoughReplicas or StreamError.NotLeaderOrFollower ? StreamError.NotController : error, reply);
     }
 
     /// <summary>The same, for a change that is answered by an error alone.</summary>
     public static async ValueTask<Objection> ChangeAsync(KafkaCall call, Action<ByteWriter> write)
     {
+        // A request of another class gets here when it creates a topic that it names.
+        if (call.Session.AuditLog.Refuses(AuditClass.Admin, call.Session.Keyspace.Name)) { return Objection.NoAudit; }
         (StreamError error, ReadOnlyMemory<byte> reply) = await ProposeAsync(call, write).ConfigureAwait(false);
         return Objection.Of(error == StreamError.None ? CreateTopic.ReadReply(reply.Span) : error);
     }
@@ -71,6 +75,9 @@ internal readonly record struct Objection(StreamError Error, string? Reason)
     /// <summary>The reason of <see cref="StreamError.StorageError"/>.</summary>
     public const string NoSpace = "The disk is full, or the keyspace has reached its quota. "
         + "Delete data, or raise the quota with: quorate keyspace update NAME --quota-bytes BYTES";
+
+    /// <summary>The answer to a change while the audit log fails.</summary>
+    public static Objection NoAudit => new(StreamError.StorageError, AuditLog.Refusal);
 
     /// <summary>The words for an error.</summary>
     public static Objection Of(StreamError error) => new(error, error switch

@@ -46,6 +46,7 @@ internal static class DeleteRecordsApi
     private static async ValueTask<(StreamError Error, ReadOnlyMemory<byte> Reply)> ProposeAsync(
         KafkaCall call, string topic, int partition, long offset)
     {
+        if (call.IsRefused) { return (StreamError.StorageError, default); }
         KafkaKeyspace keyspace = call.Session.Keyspace;
         ShardId? shard = null;
         if (keyspace.Sharded is { } sharded)

@@ -20,7 +20,8 @@ internal static class GroupRequests
     /// <summary>Proposes a command. Whatever but a lack of rights keeps it from being done, the client is to look for the coordinator again: that is any node which has a leader.</summary>
     public static async ValueTask<(StreamError Error, ReadOnlyMemory<byte> Reply)> ProposeAsync(KafkaCall call, ByteWriter command)
     {
-        (StreamError error, ReadOnlyMemory<byte> reply) = await call.Session.Keyspace.ProposeAsync(command.WrittenMemory, call.Session.Gone).ConfigureAwait(false);
+        (StreamError error, ReadOnlyMemory<byte> reply) =
+            await call.ProposeAsync(command.WrittenMemory).ConfigureAwait(false);
         return (error == StreamError.None || AccessBook.IsRefusal(error) ? error : StreamError.CoordinatorNotAvailable, reply);
     }
 

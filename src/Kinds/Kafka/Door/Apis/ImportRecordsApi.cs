@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Doors.Audit;
 using Quorate.Doors.Common;
 using Quorate.Kafka.Door.Batches;
 using Quorate.Kafka.Door.Messages;
@@ -35,6 +36,7 @@ internal static class ImportRecordsApi
 
         (StreamError error, Topic? topic) = await FindAsync(call, request).ConfigureAwait(false);
         if (topic is null) { return new() { Error = error }; }
+        if (call.IsRefused) { return new() { Error = StreamError.StorageError, ErrorMessage = AuditLog.Refusal }; }
         (int bytes, long end, string? problem) = await PrepareAsync(call, request.Records).ConfigureAwait(false);
         if (problem is not null)
         {

@@ -33,7 +33,7 @@ internal static class InitProducerIdApi
         var command = new ByteWriter();
         NewProducer.Write(command);
         (StreamError error, ReadOnlyMemory<byte> reply) =
-            await call.Session.Keyspace.ProposeAsync(command.WrittenMemory, call.Session.Gone).ConfigureAwait(false);
+            await call.ProposeAsync(command.WrittenMemory).ConfigureAwait(false);
         if (error == StreamError.None) { return (error, NewProducer.ReadReply(reply.Span), 0); }
 
         // The stream commands and the dashboard report a full disk. Kafka's clients must get an error that they retry.

@@ -71,7 +71,8 @@ internal static class ScramUsersApi
                 if (error != StreamError.None) { break; }
                 var command = new ByteWriter();
                 ChangeScram.Write(command, alteration.User, alteration.Mechanism, alteration.Secret);
-                (error, ReadOnlyMemory<byte> reply) = await call.Session.Keyspace.ProposeAsync(command.WrittenMemory, call.Session.Gone).ConfigureAwait(false);
+                (error, ReadOnlyMemory<byte> reply) =
+                    await call.ProposeAsync(command.WrittenMemory).ConfigureAwait(false);
                 if (error == StreamError.None) { error = (StreamError)new ByteReader(reply.Span).U16(); }
             }
 

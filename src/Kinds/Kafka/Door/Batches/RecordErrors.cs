@@ -58,13 +58,14 @@ internal sealed class RecordErrors(KafkaCall call)
         }
     }
 
-    /// <summary>Names the limit for the batches of a command that was refused for lack of space.</summary>
+    /// <summary>Explains the batches of a command that was refused for lack of space or of an audit log.</summary>
     /// <param name="results">The part of the response for each batch.</param>
     public void NoteNoSpace(List<ProduceResponse.Partition> results)
     {
+        string? reason = call.IsRefused ? Objection.NoAudit.Reason : Objection.NoSpace;
         foreach (ProduceResponse.Partition result in results)
         {
-            if (_explained++ < MaxBatches) { result.ErrorMessage = Objection.NoSpace; }
+            if (_explained++ < MaxBatches) { result.ErrorMessage = reason; }
         }
     }
 

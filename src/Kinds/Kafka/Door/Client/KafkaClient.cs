@@ -63,8 +63,8 @@ internal abstract class KafkaClient
             or StreamError.ClusterAuthorizationFailed => "permission denied",
         StreamError.MessageTooLarge => "a record is larger than the topic's max.message.bytes",
         StreamError.InvalidRecord => "the topic rejected a record; a compacted topic requires a key in each record",
-        StreamError.StorageError => "the disk is full or damaged, or the keyspace has reached its --quota-bytes; "
-            + "see 'quorate health --keyspace NAME'",
+        StreamError.StorageError => "the disk is full or damaged, the keyspace has reached its --quota-bytes, or the "
+            + "audit log fails; see 'quorate health --keyspace NAME'",
         StreamError.OffsetNotAvailable or StreamError.UnstableOffsetCommit => "the offset is not available yet",
         _ => IsRetriable(error) ? "there is no leader" : null,
     };

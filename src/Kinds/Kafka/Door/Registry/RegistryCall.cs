@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Quorate.Core;
+using Quorate.Doors.Audit;
 using Quorate.Doors.Common;
 using Quorate.Doors.Http1;
 using Quorate.Kafka.Machine;
@@ -119,6 +120,11 @@ internal sealed class RegistryCall(
         SentCommand.Write(command, session.Login.Caller, []);
         write(command);
         HasProposed = true;
+        if (session.Keyspace.Audit.Refuses(AuditClass.Admin, session.Keyspace.Name))
+        {
+            throw new RegistryException(RegistryError.Unavailable, AuditLog.Refusal);
+        }
+
         ProposeResult result = await session.Keyspace.ShardClient
             .ProposeHereAsync(_shard, command.WrittenMemory, stop: session.Transport.Gone).ConfigureAwait(false);
         Times = result.Times;

@@ -149,10 +149,7 @@ internal sealed class RegistryConnection : HttpSession
             line = RegistryReport.Record(call, begun, result);
         }
 
-        if (!await line.WaitAsync().ConfigureAwait(false))
-        {
-            throw new RegistryException(RegistryError.TimedOut, AuditReceipt.Failure);
-        }
+        await line.WaitAsync().ConfigureAwait(false);
     }
 
     private void Fail(RegistryException error)

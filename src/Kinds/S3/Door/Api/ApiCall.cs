@@ -78,6 +78,7 @@ internal sealed class ApiCall
     {
         var call = new ApiCall(exchange, operation);
         call.Authorize();
+        AuditedRequests.Admit(exchange, operation);
         UnservedHeaders.Check(exchange.Request, call.Access.Rules.Block, call.IsEncrypted);
         if (operation.ReportsEncryption && call.IsEncrypted)
         {

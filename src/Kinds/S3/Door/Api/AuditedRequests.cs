@@ -16,15 +16,24 @@ internal static class AuditedRequests
         LegalHold,
     ];
 
+    /// <summary>Refuses a change while the log fails.</summary>
+    /// <exception cref="S3Exception">The request must not run.</exception>
+    public static void Admit(S3Exchange exchange, S3Operation operation)
+    {
+        AuditLog log = exchange.Keyspace.Audit;
+        if (log.IsFailing && exchange.Method is not ("GET" or "HEAD")
+            && log.Refuses(ClassOf(exchange, operation), exchange.Keyspace.Name))
+        {
+            throw new S3Exception(S3Error.ServiceUnavailable, AuditLog.Refusal);
+        }
+    }
+
     /// <summary>Records a change that is about to be confirmed, and waits for its lines.</summary>
     public static async ValueTask RecordChangeAsync(this S3Exchange exchange)
     {
         if (exchange.Method is "GET" or "HEAD") { return; } // A download can still fail.
         Record(exchange, refusal: null, isServed: true);
-        if (!await exchange.AuditLines.WaitAsync().ConfigureAwait(false))
-        {
-            throw new S3Exception(S3Error.InternalError, AuditReceipt.Failure);
-        }
+        await exchange.AuditLines.WaitAsync().ConfigureAwait(false);
     }
 
     /// <summary>Records a request that has ended, unless it is recorded already.</summary>
@@ -34,21 +43,12 @@ internal static class AuditedRequests
         exchange.IsAudited = true;
         S3Error? error = refusal?.Error;
         S3Operation? operation = exchange.Operation < 0 ? null : S3Operations.All[exchange.Operation];
-        AuditClass sort = operation?.Audit ?? AuditClass.Session;
-        string? version = exchange.Query("versionId");
-
-        // These requests destroy a version for good, or set its retention.
-        if (sort == AuditClass.Write && (operation!.Name == "DeleteObject"
-            ? version is not null
-            : (exchange.Header(LockMode) ?? exchange.Header(LegalHold)) is not null))
-        {
-            sort = AuditClass.Admin;
-        }
-
+        AuditClass sort = operation is null ? AuditClass.Session : ClassOf(exchange, operation);
         AuditOutcome outcome = isServed ? AuditOutcome.Ok
             : refusal is { IsDenial: true } ? AuditOutcome.Denied
             : AuditTerms.OutcomeOf(error?.Status);
         if (!exchange.Keyspace.Audit.Wants(sort, exchange.Keyspace.Name, outcome)) { return; }
+        string? version = exchange.Query("versionId");
         Write(exchange, operation?.Name ?? "Request", sort, outcome, error, (exchange.Key, version));
     }
 
@@ -60,6 +60,14 @@ internal static class AuditedRequests
         if (!exchange.Keyspace.Audit.Wants(sort, exchange.Keyspace.Name, outcome)) { return; }
         Write(exchange, "DeleteObject", sort, outcome, error, (key, version));
     }
+
+    // A write is always recorded if it destroys a version for good, or sets its retention.
+    private static AuditClass ClassOf(S3Exchange exchange, S3Operation operation) =>
+        operation.Audit == AuditClass.Write && (operation.Name == "DeleteObject"
+            ? exchange.Query("versionId")
+            : exchange.Header(LockMode) ?? exchange.Header(LegalHold)) is not null
+            ? AuditClass.Admin
+            : operation.Audit;
 
     private static void Write(
         S3Exchange exchange, string operation, AuditClass sort, AuditOutcome outcome, S3Error? error,
