@@ -102,6 +102,9 @@ internal sealed class MemoryClient : IDisposable
     /// </summary>
     public bool TryBeginUnreserved() => _isUnreserved || (_isUnreserved = Memory.TryBeginUnreserved());
 
+    /// <summary>True if <see cref="TryBeginUnreserved"/> has promised room for a reply of this size.</summary>
+    public bool IsPromised(long bytes) => _isUnreserved && bytes <= RequestMemory.BytesPerUnreserved;
+
     /// <summary>Ends the request that <see cref="TryBeginUnreserved"/> has admitted, if there is one.</summary>
     public void EndUnreserved()
     {

@@ -53,7 +53,7 @@ internal sealed class MemoryShare(MemoryQueue queue, MemoryClient client) : IDis
     /// Raises the share at once, even beyond the budget, for a reply that cannot wait because its request has run.
     /// Returns false if the other replies of this sort already exceed the budget too far (DESIGN.md).
     /// </summary>
-    public bool TryOverdraw(long bytes) => bytes <= Bytes || queue.TryOverdraw(this, bytes);
+    public bool TryOverdraw(long bytes) => bytes <= Bytes || queue.TryOverdraw(this, bytes, Client.IsPromised(bytes));
 
     /// <summary>The same without a limit, for a reply whose request has waited for room before it ran.</summary>
     public void Overdraw(long bytes) => queue.TryOverdraw(this, bytes, isForced: true);

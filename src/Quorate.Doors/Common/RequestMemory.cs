@@ -15,8 +15,10 @@ public sealed class RequestMemory
     // The node copies each request into its log and its WAL, and the collector needs room to replace such buffers.
     private const int HeapPartOfRequests = 12;
 
+    /// <summary>The reply that an unreserved request can always send. Few replies of writes are larger.</summary>
+    internal const int BytesPerUnreserved = 16 * 1024 * 1024;
+
     private const int LargeUnreadBytes = 2 * 1024 * 1024; // More than etcd's largest request.
-    private const int BytesPerUnreserved = 16 * 1024 * 1024; // About the largest reply of a write.
     private const int ConnectionBytes = 16 * 1024; // The objects of a connection whose command waits.
 
     private readonly LineLimiter _limiter = new(TimeSpan.FromSeconds(10));

@@ -3,6 +3,7 @@ using Quorate.Fixtures;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Topics;
+using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Shards;
 using Xunit;
@@ -12,10 +13,15 @@ namespace Quorate.Kafka.Tests.Door;
 /// <summary>Clients of a keyspace that becomes sharded. The door's clock stands still, so no wait times out.</summary>
 public sealed class ConvertedDoorTests : IDisposable
 {
-    private readonly KafkaDoor _door = new(clock: FakeMemberClock.WithoutPauses());
+    private readonly FakeMemberClock _clock = FakeMemberClock.WithoutPauses();
+    private readonly KafkaDoor _door;
     private readonly KafkaWire _wire;
 
-    public ConvertedDoorTests() => _wire = _door.Connect();
+    public ConvertedDoorTests()
+    {
+        _door = new(clock: _clock);
+        _wire = _door.Connect();
+    }
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -54,6 +60,30 @@ public sealed class ConvertedDoorTests : IDisposable
             new EndTxnRequest { TransactionalId = "id", ProducerId = id.ProducerId, Commits = true });
         Assert.Equal(StreamError.CoordinatorNotAvailable, ended.Error);
         Assert.False(await TopicCopier.CopyAsync(_door.Keyspace, checksShards: false, Stop));
+    }
+
+    [Fact]
+    public async Task A_committed_deletion_succeeds_although_a_shard_has_not_got_it()
+    {
+        await _wire.CreateTopicAsync("t");
+        ConvertRows();
+        Split();
+        Task<WireReader?> deletion = Task.Run(
+            () => _wire.CallAsync(20, 1, static to =>
+            {
+                to.Count(1);
+                to.String("t");
+                to.Int32(1000);
+            }),
+            Stop);
+        await Eventually.TrueAsync(() =>
+        {
+            _clock.Pass(TimeSpan.FromSeconds(1));
+            return deletion.IsCompleted;
+        });
+        WireReader answer = (await deletion)!;
+        answer.Int32();
+        Assert.Equal((1, "t", StreamError.None), (answer.Count(), answer.String(), (StreamError)answer.Int16()));
     }
 
     [Fact]

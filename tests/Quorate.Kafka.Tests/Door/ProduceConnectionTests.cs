@@ -100,7 +100,25 @@ public sealed class ProduceConnectionTests : IDisposable
         Assert.Equal(0, _memory.Taken);
     }
 
-    private static void Write(WireWriter to, short acks, string value = "x")
+    [Fact]
+    public async Task Stored_batches_are_acknowledged_although_other_replies_have_used_up_the_memory()
+    {
+        const int Batches = 2500;
+        KafkaWire wire = await ConnectAsync();
+        var gate = new TaskCompletionSource();
+        _door.Node.Gate = gate.Task;
+        Task<WireReader?> answer = wire.CallAsync(0, 7, static to => Write(to, acks: -1, batches: Batches));
+        await Eventually.TrueAsync(() => _memory.Taken + _memory.Overdrawn > Batches * 60);
+        using var other = new MemoryClient(_door.Keyspace, "other", static () => { });
+        _memory.Add(_memory.Bytes);
+        other.Replies.Overdraw(2 * _memory.Bytes);
+        gate.SetResult();
+        WireReader? stored = await answer;
+        Assert.NotNull(stored);
+        Assert.Equal((1, Topic, Batches), (stored.Count(), stored.String(), stored.Count()));
+    }
+
+    private static void Write(WireWriter to, short acks, string value = "x", int batches = 1)
     {
         to.String(null);
         to.Int16(acks);
@@ -108,9 +126,12 @@ public sealed class ProduceConnectionTests : IDisposable
         to.List([Topic], (topic, name) =>
         {
             topic.String(name);
-            topic.Count(1);
-            topic.Int32(0);
-            topic.Blob(StreamsHarness.Batch(value));
+            topic.Count(batches);
+            for (int i = 0; i < batches; i++)
+            {
+                topic.Int32(0);
+                topic.Blob(StreamsHarness.Batch(value));
+            }
         });
     }
 

@@ -59,6 +59,26 @@ public sealed class WaitForRoomTests
     }
 
     [Theory]
+    [InlineData("INCR {a}n|GETSET a 1", false)]
+    [InlineData("INCR b|GETSET a 1", true)]
+    [InlineData("MULTI|INCR {a}n|GET a|EXEC", false)]
+    public async Task A_write_gets_its_reply_if_the_memory_runs_out_while_it_commits(string lines, bool isCluster)
+    {
+        var writer = new RespClient(_keyspace, isCluster);
+        await _client.DoTogether($"SET a {Job}", "SET b 1");
+        var gate = new TaskCompletionSource();
+        _node[0].Gate = _node[3].Gate = gate.Task;
+        Task<string> write = writer.DoTogether(lines.Split('|'));
+        await Eventually.TrueAsync(() => writer.Session.Output.Client.IsPromised(Job.Length));
+        using var other = new MemoryClient(_keyspace, "other", static () => { });
+        Assert.True(_memory.TryTake(Budget));
+        other.Replies.Overdraw(2 * Budget);
+        gate.SetResult();
+        await Eventually.TrueAsync(() => write.IsCompleted, "the reply");
+        Assert.EndsWith(Job, await write, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public Task A_pop_that_blocks_at_another_member_keeps_its_job_and_its_place(bool isShort) => Task.Run(async () =>

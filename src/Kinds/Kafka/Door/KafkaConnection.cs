@@ -312,10 +312,13 @@ internal sealed class KafkaConnection
     }
 
     // The pipe gets a large answer in pieces, so that it is not in memory twice.
-    private async ValueTask SendLargeAsync(WireWriter answer)
+    private async ValueTask SendLargeAsync(KafkaCall call)
     {
-        MemoryShare share = _session.Memory.Replies;
+        (WireWriter answer, MemoryShare share) = (call.Answer, _session.Memory.Replies);
         share.Shrink(answer.Bytes.Capacity);
+
+        // A producer would send its stored batches again, and they are larger than this answer.
+        if (call is { Api.Key: ProduceApi.Key, Outcome: CallOutcome.Ok }) { share.Overdraw(answer.Bytes.Capacity); }
         if (!share.TryOverdraw(answer.Bytes.Capacity)) { throw WireWriter.NoMemory(); }
         for (ReadOnlyMemory<byte> rest = answer.Bytes.WrittenMemory; !rest.IsEmpty;)
         {
@@ -342,7 +345,7 @@ internal sealed class KafkaConnection
         _session.Throttle.Count(call, bytes);
         if (call.HasAnswer && call.Answer.Bytes.Length > _session.Memory.SmallBytes)
         {
-            await SendLargeAsync(call.Answer).ConfigureAwait(false);
+            await SendLargeAsync(call).ConfigureAwait(false);
         }
         else if (call.HasAnswer) { Write(call.Answer.Bytes.Written); }
 

@@ -92,7 +92,7 @@ internal sealed partial class BatchRunner
     {
         _buffers.Command.Clear(mostKept: session.Output.Client.KeptBytes);
         session.Output.Client.IsWriting = false;
-        session.Output.Client.EndUnreserved();
+        _logRoom.EndUnreserved(_bytes.Length);
     }
 
     // Scripts and expiry times can free space, but only the machine sees whether they do.

@@ -40,9 +40,16 @@ internal sealed class LogReplyRoom(RedisSession session)
     /// <summary>Takes note of the machine's reply, and releases the memory if that is small.</summary>
     public void End(ReadOnlySpan<byte> reply)
     {
-        _client.EndUnreserved();
+        EndUnreserved(reply.Length);
         (_needed, _lastBytes) = (ReplyLimit.NeededIn(reply), reply.Length);
         if (reply.Length <= _client.SmallBytes) { _client.Replies.Shrink(0); }
+    }
+
+    /// <summary>Takes the room that was promised for the replies of a command without a limit.</summary>
+    public void EndUnreserved(int bytes)
+    {
+        if (bytes > _client.SmallBytes && _client.IsPromised(bytes)) { _client.Replies.Overdraw(bytes); }
+        _client.EndUnreserved();
     }
 
     /// <summary>Waits for the memory that the last command has lacked. The session holds none for replies.</summary>

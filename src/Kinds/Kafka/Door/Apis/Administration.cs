@@ -44,7 +44,7 @@ internal static class Administration
         return Objection.Of(error == StreamError.None ? CreateTopic.ReadReply(reply.Span) : error);
     }
 
-    /// <summary>Creates, changes or deletes a topic, and waits until all shards have the change.</summary>
+    /// <summary>Creates, changes or deletes a topic, and waits a while until all shards have the change.</summary>
     public static async ValueTask<Objection> ChangeTopicAsync(KafkaCall call, Action<ByteWriter> write)
     {
         Objection objection = await ChangeAsync(call, write).ConfigureAwait(false);
@@ -53,7 +53,8 @@ internal static class Administration
         while (objection.Error == StreamError.None && !await TopicCopier
             .CopyAsync(call.Session.Keyspace, checksShards: false, call.Session.Gone).ConfigureAwait(false))
         {
-            if (clock.GetElapsedTime(begun) > MaxCopyTime) { return Objection.Of(StreamError.RequestTimedOut); }
+            // The change is committed, so a retry would fail or repeat it. CompletionJob reaches the other shards.
+            if (clock.GetElapsedTime(begun) > MaxCopyTime) { break; }
             await Task.Delay(LeaderJobs.Interval, clock, call.Session.Gone).ConfigureAwait(false);
         }
 
