@@ -178,8 +178,11 @@ public static class FeatureLevel
     /// <summary>All rules of the fifth release share this level. The upgrade guide lists them.</summary>
     public const int FifthRelease = 26;
 
+    /// <summary>All rules of the sixth release share this level. The upgrade guide lists them.</summary>
+    public const int SixthRelease = 27;
+
     /// <summary>This build's.</summary>
-    public const int Newest = FifthRelease;
+    public const int Newest = SixthRelease;
 
     /// <summary>
     /// The level of each release, oldest first. No cluster runs at a level between them. All rules of the next release
