@@ -3,11 +3,12 @@ using Quorate.Fixtures;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Partitions;
 using Quorate.Kafka.Machine.Shards;
+using Quorate.Kafka.Machine.Topics;
 using Xunit;
 
 namespace Quorate.Kafka.Tests.Machine;
 
-/// <summary>An idempotent producer continues in order after a restore or a recovery.</summary>
+/// <summary>An idempotent producer continues in order after a restore, a recovery or a change of topics.</summary>
 public sealed class SequenceGapTests
 {
     private const StreamError Stored = StreamError.None;
@@ -66,6 +67,66 @@ public sealed class SequenceGapTests
         _shard.Level = FeatureLevel.FifthRelease - 1;
         Recover(isSharded: false, kept: 0);
         Assert.Equal([Stored, StreamError.OutOfOrderSequenceNumber], Send(1, 0));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_batch_does_not_overtake_one_that_came_before_its_topic(bool isSharded)
+    {
+        ShardsHarness? shards = isSharded ? new() : null;
+        StreamsHarness first = shards?.First ?? _shard;
+        _producer = NewProducer.ReadReply(first.Do(NewProducer.Write));
+        first.Create("other");
+        first.Do(static to => DeleteTopic.Write(to, "other"));
+        _shard = first;
+        Assert.Equal([StreamError.UnknownTopicOrPartition], Send(0));
+        first.Create("t");
+        shards?.CopyAll();
+        _shard = shards?.ShardOf("t", 0) ?? first;
+        Assert.Equal([Retry, Stored, Stored], Send(1, 0, 1));
+        Assert.Equal([0, 1], Log());
+    }
+
+    [Fact]
+    public void A_producer_continues_in_a_topic_that_was_created_again()
+    {
+        Begin();
+        _shard.Do(static to => DeleteTopic.Write(to, "t"));
+        Assert.Equal([StreamError.UnknownTopicOrPartition], Send(1));
+        _shard.Create("t");
+        Assert.Equal([Retry, Retry, Retry], Send(2, 1, 1));
+        Assert.Equal([Stored, Stored], SendAfter(5000, 1, 2));
+        Assert.Equal([1, 2], Log());
+    }
+
+    [Fact]
+    public void An_idle_producer_waits_only_in_a_partition_that_cannot_have_forgotten_it()
+    {
+        Begin();
+        _shard.Clock += 24 * 60 * 60 * 1000;
+        _shard.Tick();
+        Assert.Equal([Stored], SendAfter(0, 1));
+        Assert.Equal(FeatureLevel.SixthRelease, _shard.RestoreLevel);
+        _shard.Create("new");
+        Assert.Equal(Retry, _shard.Append("new", 0, StreamsHarness.Batch(_producer, 0, 1, "b")).Error);
+    }
+
+    [Fact]
+    public void Entries_of_the_fifth_release_admit_any_number_after_a_deletion()
+    {
+        _shard.Level = FeatureLevel.FifthRelease;
+        Begin();
+        _shard.Do(static to => DeleteTopic.Write(to, "t"));
+        _shard.Create("t");
+        Assert.Equal([Stored], Send(2));
+    }
+
+    private void Begin()
+    {
+        _shard.Create("t");
+        _producer = NewProducer.ReadReply(_shard.Do(NewProducer.Write));
+        Assert.Equal([Stored], Send(0));
     }
 
     // In the sharded keyspace, the partition's shard learns of the recovery only from the first shard.

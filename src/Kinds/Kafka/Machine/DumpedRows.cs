@@ -53,6 +53,11 @@ internal static class DumpedRows
     /// <summary>Returns the feature level that a well-formed row needs.</summary>
     public static int LevelOf(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value)
     {
+        if (row is [0x02, _, _, (byte)'p', ..] && Partition.Read(number: 0, value).HasForgotten)
+        {
+            return FeatureLevel.SixthRelease;
+        }
+
         bool isOfFifthRelease = row switch
         {
             [0x02, _, _, (byte)'o', ..] =>

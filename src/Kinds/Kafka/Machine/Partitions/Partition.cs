@@ -47,6 +47,7 @@ public readonly record struct PartitionExtent(long Start, long Next, long Bytes)
 internal sealed class Partition(uint number)
 {
     private const long MinTombstoneRoom = 1024 * 1024; // A batch of the default maximum size.
+    private const ulong ForgottenMark = ulong.MaxValue; // No limit has this value.
 
     /// <summary>Its number.</summary>
     public uint Number { get; } = number;
@@ -71,6 +72,9 @@ internal sealed class Partition(uint number)
     /// </summary>
     public long? QuotaLimit { get; set; }
 
+    /// <summary>True once it has forgotten an idle producer. It is recorded from the sixth release on.</summary>
+    public bool HasForgotten { get; set; }
+
     /// <summary>Whether it has to be written.</summary>
     public bool IsChanged { get; set; }
 
@@ -91,12 +95,12 @@ internal sealed class Partition(uint number)
         partition.LookAt = (long)reader.VarUInt();
         partition.Written = (long)reader.VarUInt();
 
-        // No epoch 0 is ever stored, so that number marks the optional limit.
-        ByteReader rest = reader;
-        if (rest.Remaining > 0 && rest.U8() == 0)
+        // No epoch 0 is ever stored, so that number marks each optional field.
+        for (ByteReader rest = reader; rest.Remaining > 0 && rest.U8() == 0; reader = rest)
         {
-            partition.QuotaLimit = (long)rest.VarUInt();
-            reader = rest;
+            ulong field = rest.VarUInt();
+            if (field == ForgottenMark) { partition.HasForgotten = true; }
+            else { partition.QuotaLimit = (long)field; }
         }
 
         partition.Epochs = EpochStart.ReadAll(ref reader);
@@ -118,6 +122,12 @@ internal sealed class Partition(uint number)
         {
             to.U8(0);
             to.VarUInt((ulong)limit);
+        }
+
+        if (HasForgotten)
+        {
+            to.U8(0);
+            to.VarUInt(ForgottenMark);
         }
 
         EpochStart.WriteAll(to, Epochs);

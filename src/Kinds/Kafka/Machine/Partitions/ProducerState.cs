@@ -92,7 +92,7 @@ internal sealed class ProducerState
     public static StreamError JudgeAfterLoss(
         StreamState state, Partition partition, ProducerState? known, in BatchHeader batch, StreamError judged)
     {
-        if (state.HistoryLostAt is not { } lostAt || state.Level < FeatureLevel.FifthRelease
+        if (state.Level < (state.HistoryLostAt is null ? FeatureLevel.SixthRelease : FeatureLevel.FifthRelease)
             || judged is not (StreamError.None or StreamError.OutOfOrderSequenceNumber)
             || (batch.Attributes & BatchAttributes.Transactional) != 0)
         {
@@ -100,10 +100,14 @@ internal sealed class ProducerState
         }
 
         bool hasBatches = known is { _batches.Count: > 0 };
-        bool isInDoubt = known?.Gap is not null
-            || (state.Clock - lostAt < LongestSilence && !(hasBatches && known!._seenAt > lostAt)
-                && batch.Producer <= Math.Max(state.Head.LastForgottenProducer, state.Epoch.FirstId));
-        if (!isInDoubt) { return judged; }
+        bool followsLoss = state.HistoryLostAt is { } lostAt && state.Clock - lostAt < LongestSilence
+            && !(hasBatches && known!._seenAt > lostAt)
+            && batch.Producer <= Math.Max(state.Head.LastForgottenProducer, state.Epoch.FirstId);
+
+        // The earlier batches went to a deleted topic, or they were refused because this one did not exist yet.
+        bool isNewHere = state.Level >= FeatureLevel.SixthRelease && known is null && !partition.HasForgotten
+            && batch.Producer <= state.Head.LastForgottenProducer;
+        if (known?.Gap is null && !followsLoss && !isNewHere) { return judged; }
         bool skips = hasBatches && batch.Epoch == known!.Epoch
             ? IsBefore(BatchHeader.SequenceAfter(known.LastSequence), batch.FirstSequence)
             : batch.FirstSequence != 0;
@@ -203,6 +207,11 @@ internal sealed class ProducerState
 
         state.Head.LastForgottenProducer = Math.Max(state.Head.LastForgottenProducer, id);
         state.IsHeadChanged = true;
+        if (state.Level >= FeatureLevel.SixthRelease && !partition.HasForgotten)
+        {
+            partition.HasForgotten = true;
+            state.Partitions.Change(partition);
+        }
 
         partition.Producers.Remove(id);
         state.Store.Delete(StreamRows.Producer(number, id));

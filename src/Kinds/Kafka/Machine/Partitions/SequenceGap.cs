@@ -3,9 +3,9 @@ using Quorate.Core;
 namespace Quorate.Kafka.Machine.Partitions;
 
 /// <summary>
-/// A batch that skips sequence numbers after a restore or a recovery. Either the batches before it are lost, or it has
-/// overtaken them. A client retries its oldest unanswered batch first, so the gap is real only if no earlier batch
-/// arrives while the client keeps retrying.
+/// A batch that skips sequence numbers after a restore, a recovery or the deletion of a topic. Either the batches
+/// before it are lost, or it has overtaken them. A client retries its oldest unanswered batch first, so the gap is real
+/// only if no earlier batch arrives while the client keeps retrying.
 /// </summary>
 /// <param name="Epoch">The producer's epoch.</param>
 /// <param name="Sequence">The lowest sequence number that the producer is sending.</param>
