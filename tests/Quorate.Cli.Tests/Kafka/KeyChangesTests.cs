@@ -119,6 +119,40 @@ public sealed class KeyChangesTests : IDisposable
     }
 
     [Fact]
+    public async Task A_consumer_behind_a_compaction_is_refused()
+    {
+        foreach (string key in new[] { "gone", "kept" }) { await Do(KeyValueHarness.Put(key)); }
+        long offset = (await ReadAll(0))[^1].Offset + 1;
+        await Do(KeyValueHarness.Delete("gone"));
+        await Do(KeyValueHarness.Put("a"));
+        await Do(KeyValueHarness.Put("b"));
+        await Compact(6);
+        Assert.True(await IsRefused(offset));
+        Assert.Empty(await ReadAll(offset));
+
+        _session.IsBrowsing = true;
+        Assert.False(await IsRefused(offset));
+        Assert.Equal(2, (await ReadAll(offset)).Count);
+    }
+
+    [Fact]
+    public async Task A_reader_of_the_state_continues_without_its_view_until_the_next_compaction()
+    {
+        foreach (string key in new[] { "a", "b", "c", "d" }) { await Do(KeyValueHarness.Put(key)); }
+        await Compact(5);
+        long offset = Assert.Single(await Read(0, mostBytes: 1)).Offset + 1;
+        _feed.End(_session);
+        offset = Assert.Single(await Read(offset, mostBytes: 1)).Offset + 1;
+        await Do(KeyValueHarness.Delete("a"));
+        await Do(KeyValueHarness.Put("e"));
+        await Do(KeyValueHarness.Put("f"));
+        await Compact(8);
+        Assert.False(await IsRefused(offset));
+        offset = (await ReadAll(offset))[^1].Offset + 1;
+        Assert.True(await IsRefused(offset));
+    }
+
+    [Fact]
     public async Task A_reader_keeps_its_view_for_an_hour_or_an_idle_minute()
     {
         foreach (string key in new[] { "a", "b", "c" }) { await Do(KeyValueHarness.Put(key)); }
@@ -231,6 +265,12 @@ public sealed class KeyChangesTests : IDisposable
     {
         using ChangesTopic topic = (await _feed.OpenAsync(_session, ReadLevel.Local))!;
         return topic.ExtentOf(0).Next;
+    }
+
+    private async Task<bool> IsRefused(long offset)
+    {
+        using ChangesTopic topic = (await _feed.OpenAsync(_session, ReadLevel.Local))!;
+        return topic.IsUnreadable(offset);
     }
 
     private async Task<List<StreamRecord>> ReadAll(long offset) => await Read(offset, int.MaxValue);

@@ -115,6 +115,12 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     /// </summary>
     public bool UsesOneMember => ClientId == Listings.CommandLineClientId;
 
+    /// <summary>True if its last fetch only shows records, and builds no copy from them.</summary>
+    public bool IsBrowsing { get; set; }
+
+    /// <summary>For the shard of each change topic, the compaction whose state this client has begun to read.</summary>
+    public Dictionary<ShardId, long> StateRevisions => field ??= [];
+
     /// <summary>True if the client should look for another member, because this one cannot reach a quorum.</summary>
     public bool IsStranded => !UsesOneMember && BrokerList.IsCutOff(keyspace, keyspace.Find());
 

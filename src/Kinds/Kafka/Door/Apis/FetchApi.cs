@@ -22,6 +22,7 @@ internal static class FetchApi
     public static async ValueTask ServeAsync(KafkaCall call)
     {
         FetchRequest request = call.Read<FetchRequest>();
+        call.Session.IsBrowsing = request.ReplicaId == FetchRequest.DebuggingConsumer;
         bool usesIds = call.Version >= FetchAttempt.FirstVersionWithIds;
         (StreamError error, int sessionId, PartitionWaits? own) = call.Session.Fetches.Apply(request, usesIds);
         using PartitionWaits? ofRequest = own;

@@ -71,9 +71,13 @@ internal sealed class KeyChanges(ChangesFeed feed, KafkaSession session, IReadVi
     }
 
     /// <inheritdoc/>
-    /// <remarks>The last offset of a revision that has more changes than offsets stands for all the others.</remarks>
-    public override bool IsUnreadable(long offset) =>
-        Overflows(view, ChangeOffset.RevisionOf(RevisionGaps.Read(view), offset), ChangeOffset.NumberOf(offset));
+    /// <remarks>
+    /// Either a compaction has dropped deletions that the consumer may need, or this is the last offset of a revision
+    /// with more changes than offsets, which stands for all the others.
+    /// </remarks>
+    public override bool IsUnreadable(long offset) => IsCompacted(offset)
+        ? !MayReadState(offset) && _feed.ReadingOf(session)?.Has(offset) != true
+        : Overflows(view, ChangeOffset.RevisionOf(RevisionGaps.Read(view), offset), ChangeOffset.NumberOf(offset));
 
     /// <inheritdoc/>
     public override void Dispose()
@@ -88,17 +92,25 @@ internal sealed class KeyChanges(ChangesFeed feed, KafkaSession session, IReadVi
     /// <inheritdoc/>
     protected override void Copy(long offset, ChangeBatches to)
     {
-        if (ChangeOffset.RevisionOf(RevisionGaps.Read(view), offset) >= KvQueries.DroppedBelow(view))
+        if (!IsCompacted(offset))
         {
             _feed.End(session);
             Copy(view, offset, to);
         }
-        else if (_feed.ReadingOf(session)?.TryCopy(offset, to, out _isUnfinished) != true)
+        else if (_feed.ReadingOf(session)?.TryCopy(offset, to, out _isUnfinished) != true && MayReadState(offset))
         {
             _isGivenAway = true;
+            session.StateRevisions[_feed.Shard] = KvQueries.DroppedBelow(view);
             _feed.Begin(session, view).TryCopy(offset, to, out _isUnfinished);
         }
     }
+
+    private bool IsCompacted(long offset) =>
+        ChangeOffset.RevisionOf(RevisionGaps.Read(view), offset) < KvQueries.DroppedBelow(view);
+
+    // The state has no deletions, so it suits only a consumer that has received nothing but parts of the same state.
+    private bool MayReadState(long offset) => offset == 0 || session.IsBrowsing
+        || session.StateRevisions.GetValueOrDefault(_feed.Shard) == KvQueries.DroppedBelow(view);
 
     private static bool Overflows(IReadView view, long revision, uint number)
     {

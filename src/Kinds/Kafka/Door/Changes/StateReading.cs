@@ -47,17 +47,23 @@ internal sealed class StateReading : IDisposable
         _idle = time.CreateTimer(_ => ended(), null, MostIdle, Timeout.InfiniteTimeSpan);
     }
 
+    /// <summary>True if it is still open, and its view has records from an offset on.</summary>
+    public bool Has(long offset)
+    {
+        lock (_gate) { return !_isDisposed && offset < KeyChanges.NextIn(_view) && _time.Milliseconds <= _until; }
+    }
+
     /// <summary>Adds records from an offset on.</summary>
     /// <param name="offset">Where to begin.</param>
     /// <param name="to">Gets them.</param>
     /// <param name="isUnfinished">True if it has to be asked again for all that there is room for.</param>
-    /// <returns>False if it has nothing there, or has taken too long: the consumer has to begin anew from where he is.</returns>
+    /// <returns>False if it has nothing there, or has taken too long.</returns>
     public bool TryCopy(long offset, ChangeBatches to, out bool isUnfinished)
     {
         lock (_gate)
         {
             isUnfinished = false;
-            if (_isDisposed || offset >= KeyChanges.NextIn(_view) || _time.Milliseconds > _until) { return false; }
+            if (!Has(offset)) { return false; }
             _idle.Change(MostIdle, Timeout.InfiniteTimeSpan);
             if (ChangeOffset.RevisionOf(_gaps, offset) < _dropped && !CopyState(offset, to))
             {

@@ -22,15 +22,19 @@ internal static class FetchCalls
     private const byte Magic = 2;
     private const int MaxBytes = 16 * 1024 * 1024;
 
+    private const string LostChanges = "deletions after this offset are no longer available, usually because the "
+        + "keyspace's history was compacted. Discard what the consumer has built, and read from the beginning.";
+
     /// <summary>Fetches from an offset in each partition.</summary>
     /// <param name="client">The client.</param>
     /// <param name="offsets">Where to start.</param>
     /// <param name="maxBytes">The limit for each partition. The first batch of the response may exceed it.</param>
     /// <param name="wait">How long the server waits if there are no records.</param>
     /// <param name="stop">Cancels the request.</param>
+    /// <param name="isBrowsing">True if the records are only shown, so that compacted deletions do not matter.</param>
     public static Task<Dictionary<StreamPartition, Fetched>> FetchAsync(
         this KafkaClient client, IReadOnlyDictionary<StreamPartition, long> offsets, int maxBytes, TimeSpan wait,
-        CancellationToken stop)
+        CancellationToken stop, bool isBrowsing = false)
     {
         IEnumerable<FetchRequest.Topic> topics = offsets.GroupBy(
             static each => each.Key.Topic,
@@ -38,6 +42,7 @@ internal static class FetchCalls
             static (name, partitions) => new FetchRequest.Topic { Name = name, Partitions = [.. partitions] });
         var request = new FetchRequest
         {
+            ReplicaId = isBrowsing ? FetchRequest.DebuggingConsumer : -1,
             MaxWaitMs = (int)wait.TotalMilliseconds,
             MinBytes = 1,
             MaxBytes = MaxBytes,
@@ -69,7 +74,8 @@ internal static class FetchCalls
         var aborted = new Queue<(long Producer, long First)>((from.Aborted ?? [])
             .Select(static one => (one.ProducerId, one.FirstOffset)).OrderBy(static one => one.FirstOffset));
         ReadOnlyMemory<byte> all = from.Records;
-        KafkaClient.Demand(from.Error, partition.ToString());
+        bool isLost = from.Error == StreamError.CorruptMessage;
+        KafkaClient.Demand(from.Error, partition.ToString(), partition.IsChanges && isLost ? LostChanges : null);
         var batches = new List<(BatchHeader, ReadOnlyMemory<byte>)>();
         var dropped = new HashSet<long>(); // Producers, from the start of an aborted transaction to its marker.
         ReadOnlyMemory<byte> rest = all;

@@ -108,7 +108,8 @@ internal sealed class PartitionScan(StreamCall call, StreamPartition partition, 
     {
         Fetched fetched = (await call.Client.FetchAsync(
             new Dictionary<StreamPartition, long> { [partition] = offset }, FetchBytes,
-            partition.IsChanges ? ChangesWait : TimeSpan.Zero, call.Stop).ConfigureAwait(false))[partition];
+            partition.IsChanges ? ChangesWait : TimeSpan.Zero, call.Stop, isBrowsing: true)
+            .ConfigureAwait(false))[partition];
         HiddenFrom = fetched.HiddenFrom;
 
         // The bytes are released before the next fetch, whose response may have to wait for the same budget.

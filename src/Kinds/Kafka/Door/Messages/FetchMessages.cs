@@ -6,6 +6,9 @@ namespace Quorate.Kafka.Door.Messages;
 /// <summary>Reads batches from partitions, or waits for them.</summary>
 internal sealed class FetchRequest : IRequest<FetchResponse>
 {
+    /// <summary>The replica id of a tool that inspects a log, as in Kafka.</summary>
+    public const int DebuggingConsumer = -2;
+
     public int ReplicaId = -1;
     public int MaxWaitMs;
     public int MinBytes;
