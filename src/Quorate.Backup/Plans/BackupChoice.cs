@@ -63,6 +63,8 @@ internal static class BackupChoice
                 : IsAhead(other, chosen) ? $"Backup {chosen.Id} has the latest date, but {other.Id} has later writes"
                 : other.Together && !chosen.Together && chosen.Origin != BackupManifest.Exported
                     ? $"Backup {chosen.Id} may have only a part of a transaction, but {other.Id} is as of one moment"
+                : chosen.LacksData && !other.LacksData
+                    ? $"Backup {chosen.Id} lacks damaged data, which {other.Id} may have"
                 : needsAll && FindLeftOut(chosen, other) is { } keyspace
                     ? $"Backup {chosen.Id} leaves out keyspace {keyspace}, which {other.Id} has"
                 : null;

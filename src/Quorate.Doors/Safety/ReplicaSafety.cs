@@ -87,7 +87,8 @@ internal static class ReplicaSafety
             SafetyFinding finding = isLost
                 ? new(
                     SafetyCheck.Replicas, SafetyLevel.Critical,
-                    "data is corrupt in #, and no replica is intact; keep your backups, and see the member's log")
+                    "data is corrupt in #, and no replica is intact; keep your earlier backups, and run: "
+                    + "quorate backup --all --skip-damaged --to PLACE")
                 : new(SafetyCheck.Replicas, SafetyLevel.Degraded, "replicas are corrupt in #; check the disks")
                 {
                     IsHealing = intact.Length > 0 && voters.All(facts.IsReachable),

@@ -88,7 +88,13 @@ internal sealed class Scrubber(ShardLoop loop)
         loop.Report(replica.Shard, "scrub-found", $"reason=\"{failure.Message}\"");
 
         // A member without peers continues with what it can read. The next pass shows whether a failed disk recovered.
-        if (failure is not CorruptFileException damage || !loop.View.HasPeers) { return; }
+        if (failure is not CorruptFileException damage) { return; }
+        if (!loop.View.HasPeers)
+        {
+            replica.NoteLastingDamage();
+            return;
+        }
+
         Probes.ScrubFound.Hit();
         loop.FoundDamage(replica, damage, canGoOn: true);
     }

@@ -8,10 +8,9 @@ public sealed partial class ShardLoop
     /// <summary>A reader has found damage. A member without peers continues with what it can read.</summary>
     internal void Damaged(ShardId shard, CorruptFileException damage)
     {
-        if (Find(shard) is { IsBlank: false } replica && replica.Uses(damage.FilePath) && View.HasPeers)
-        {
-            FoundDamage(replica, damage, canGoOn: true);
-        }
+        if (Find(shard) is not { IsBlank: false } replica || !replica.Uses(damage.FilePath)) { return; }
+        if (View.HasPeers) { FoundDamage(replica, damage, canGoOn: true); }
+        else { replica.NoteLastingDamage(); }
     }
 
     /// <summary>Marks a replica as damaged. It is replaced as soon as the others hold all that it holds.</summary>

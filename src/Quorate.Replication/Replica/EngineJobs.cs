@@ -67,6 +67,7 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
             return;
         }
 
+        replica.NoteLastingDamage();
         if (!isAvoided) { _mergeTick = loop.Now + ((long)DamagePause * loop.Config.Raft.ElectionTicks); }
         string effect = isAvoided ? "compactions leave the file as it is" : "compactions fail, so writes will stop";
         loop.ReportAlarming(

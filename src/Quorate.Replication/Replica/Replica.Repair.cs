@@ -11,11 +11,13 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed partial class Replica
 {
+    private bool _hasLastingDamage;
+
     /// <summary>What was found in its files; null if nothing was, or they are not in use any more.</summary>
     public CorruptFileException? Damage { get; private set; }
 
-    /// <summary>True if the files in use are known to be corrupt. A node without peers records only the scrub's finding.</summary>
-    public bool IsDamaged => Damage is not null || (ScrubDamage > 0 && !_loop.View.HasPeers);
+    /// <summary>True if the files in use are known to be corrupt.</summary>
+    public bool IsDamaged => Damage is not null || _hasLastingDamage;
 
     /// <summary>True if its state is wrong, or cannot be carried on. Nobody reads it, and it applies nothing; log and vote go on.</summary>
     public bool IsHalted { get; private set; }
@@ -67,6 +69,13 @@ internal sealed partial class Replica
         _check.EndHash();
     }
 
+    /// <summary>Its files are damaged, and its member has no peer that could repair them.</summary>
+    public void NoteLastingDamage()
+    {
+        _hasLastingDamage = true;
+        _loop.NoteStatus(this);
+    }
+
     /// <summary>Takes the place of a replica in the same run of the node: what that one asked is not mistaken for ours.</summary>
     public void Replace(Replica damaged)
     {
@@ -87,7 +96,7 @@ internal sealed partial class Replica
     }
 
     // The files that hold it are not in use any more.
-    private void ForgetDamage() => (Damage, IsHalted) = (null, false);
+    private void ForgetDamage() => (Damage, IsHalted, _hasLastingDamage) = (null, false, false);
 
     private void TickRepair()
     {

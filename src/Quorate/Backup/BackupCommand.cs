@@ -114,9 +114,10 @@ internal static class BackupCommand
                     ExitCode.Usage, "--incremental needs --all or --together, and cannot be combined with --full.");
             }
 
-            if (parsed.GetValue(skipDamaged) && (!isCluster || pause is not null))
+            if (parsed.GetValue(skipDamaged) && (!isCluster || pause is not null || parsed.GetValue(incremental)))
             {
-                throw new CliException(ExitCode.Usage, "--skip-damaged needs --all, and cannot repeat with --every.");
+                throw new CliException(
+                    ExitCode.Usage, "--skip-damaged needs --all, and cannot be combined with --every or --incremental.");
             }
 
             BackupKeys keys = keyOptions.Read(parsed, Places.IsRemote(place) ? null : place);
