@@ -272,6 +272,16 @@ public sealed class DraftTests
     }
 
     [Fact]
+    public async Task A_script_exists_after_eval_until_a_flush()
+    {
+        string hash = RedisPart.HashOfScript("return(redis.call('incr',KEYS[1]))"u8);
+        Assert.Equal(":1", await _client.Do("EVAL return(redis.call('incr',KEYS[1])) 1 a"));
+        Assert.Equal("*2 :0 :1", await _client.Do($"SCRIPT EXISTS {new string('0', 40)} {hash}"));
+        Assert.Equal("+OK", await _client.Do("SCRIPT FLUSH"));
+        Assert.Equal("*1 :0", await _client.Do($"SCRIPT EXISTS {hash}"));
+    }
+
+    [Fact]
     public async Task A_pipeline_that_changes_its_shard_once_needs_no_transaction()
     {
         string hash = (await _client.Do("SCRIPT LOAD return(redis.call('incr',KEYS[1]))")).Split(' ')[1];

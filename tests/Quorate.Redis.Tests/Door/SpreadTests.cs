@@ -179,11 +179,9 @@ public sealed class SpreadTests
         string hash = (await client.Do(steps[^1].Line)).Split(' ')[1];
         foreach (string key in new[] { "e", "f", "g", "h" }) { Assert.Equal(":1", await client.Do($"EVALSHA {hash} 1 {key}")); }
 
-        // As in Redis, one that came by EVAL exists until the next flush.
+        // One that came by EVAL is known to the group of its keys alone.
         Assert.Equal("+OK", await client.Do("SCRIPT FLUSH"));
         Assert.Equal(":1", await client.Do("EVAL return(redis.call('incr',KEYS[1])) 1 b"));
-        Assert.Equal("*2 :0 :1", await client.Do($"SCRIPT EXISTS {new string('0', 40)} {hash}"));
-        Assert.Equal("+OK", await client.Do("SCRIPT FLUSH"));
         Assert.Equal("*1 :0", await client.Do($"SCRIPT EXISTS {hash}"));
         await client.Do(steps[^1].Line);
         Assert.Equal("*1 :1", await client.Do($"SCRIPT EXISTS {hash}"));
