@@ -319,7 +319,8 @@ public sealed class RecoverTests : IAsyncDisposable
         using var error = new StringWriter();
         string[] timeout = line.Contains("--timeout", StringComparison.Ordinal) ? [] : ["--timeout", "1m"];
         string[] names = places.Split(',');
-        string[] args = [.. line.Split(' '), "--endpoints", string.Join(',', names.Select(_servers.ClientUrl)), .. timeout];
+        string endpoints = string.Join(',', names.Select(_servers.ClientUrl));
+        string[] args = [.. line.Split(' '), "--endpoints", endpoints, .. timeout];
         int code = await CommandLine.RunAsync(args, output, error);
         Assert.True(code == (int)expected, $"'{line}' returned {code}: {output}{error}\n{_running[names[0]].Log}");
         return $"{output}{error}";

@@ -13,8 +13,8 @@ using Quorate.StateMachines.Common;
 namespace Quorate.Admin;
 
 /// <summary>
-/// Lists what this member knows to have stopped requests, or to stop them soon, apart from its replicas, links and disk.
-/// The thresholds are those of the alert rules.
+/// Lists what this member knows to have stopped requests, or to stop them soon, apart from its replicas, links and
+/// disk. The thresholds are those of the alert rules.
 /// </summary>
 internal static class MemberRisks
 {

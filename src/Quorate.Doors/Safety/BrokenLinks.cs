@@ -31,7 +31,8 @@ internal sealed class BrokenLinks
     {
         if (Pairs.Length == 0) { return 0; }
         HashSet<NodeId> set = [.. members];
-        List<(NodeId One, NodeId Other)> left = [.. Pairs.Where(pair => set.Contains(pair.One) && set.Contains(pair.Other))];
+        List<(NodeId One, NodeId Other)> left =
+            [.. Pairs.Where(pair => set.Contains(pair.One) && set.Contains(pair.Other))];
         int count = 0;
         for (; left.Count > 0; count++)
         {

@@ -15,7 +15,8 @@ internal static class ReplicaSafety
     public static NodeId[] CurrentVoters(SafetyFacts facts, PlacedGroup group)
     {
         ShardId shard = group.Shard.Shard;
-        IEnumerable<NodeId> working = group.Voters.Where(voter => Works(facts, voter) && !facts.IsDamaged(voter, shard));
+        IEnumerable<NodeId> working =
+            group.Voters.Where(voter => Works(facts, voter) && !facts.IsDamaged(voter, shard));
         if (facts.Reports is null || IsUnborn(facts, shard)) { return [.. working]; }
 
         // The reports are of different moments, so only an entry that most of them call committed counts.

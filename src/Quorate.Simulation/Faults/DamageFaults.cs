@@ -36,7 +36,8 @@ public abstract record DamageFault : SimFault
             disk.ReadAll(file).Length > 0 && (IsOfEngine(file) || (IsSegment(file) && file != newest)));
     }
 
-    internal static bool IsOfEngine(string file) => file.EndsWith(".sst", StringComparison.Ordinal) || file.EndsWith(".val", StringComparison.Ordinal);
+    internal static bool IsOfEngine(string file) =>
+        file.EndsWith(".sst", StringComparison.Ordinal) || file.EndsWith(".val", StringComparison.Ordinal);
 
     internal static bool IsSegment(string file) =>
         file.StartsWith("wal/", StringComparison.Ordinal) && !file.EndsWith(".tmp", StringComparison.Ordinal);

@@ -73,8 +73,8 @@ public sealed record QuorumLoss : SimFault
     {
         SimOptions options = cluster.Options;
         if (options is { HasStandby: true, Spares: < 2 }) { return; }
-        SimNode stale = _stale =
-            cluster.Nodes[options.HasStandby ? options.Nodes + random.Below(options.Spares) : random.Below(options.Nodes)];
+        int index = options.HasStandby ? options.Nodes + random.Below(options.Spares) : random.Below(options.Nodes);
+        SimNode stale = _stale = cluster.Nodes[index];
         cluster.After(random.Between(0, before / 2), () =>
         {
             cluster.StrikeLinks("N1", "stale-survivor", stale.Index, (from, _) => from == stale.Index);

@@ -53,7 +53,7 @@ internal sealed class VerdictCheck
     {
         KeepLastingFaults();
         if (Running.FirstOrDefault(static node => node.IsDamaged) is { } damaged) { Corrupt(damaged); }
-        long until = _cluster.Now + (_random.Chance(1, 2) ? _random.Between(0, 6_000_000) : _random.Between(0, 600_000));
+        long until = _cluster.Now + _random.Between(0, _random.Chance(1, 2) ? 6_000_000 : 600_000);
         _cluster.RunUntil(c => c.Now >= until, TimeSpan.FromSeconds(7));
         if (Running is [_, ..] running && Ask(running[_random.Below(running.Length)]) is var (facts, verdict))
         {
@@ -78,7 +78,8 @@ internal sealed class VerdictCheck
             if (problem.Length == 0) { return; }
             if (_cluster.Now >= end)
             {
-                _cluster.Demand(false, SimCheck.Liveness, $"the healed cluster is not safe: {problem}{_cluster.Standing()}");
+                _cluster.Demand(
+                    false, SimCheck.Liveness, $"the healed cluster is not safe: {problem}{_cluster.Standing()}");
             }
 
             long next = _cluster.Now + 500_000;
@@ -103,7 +104,11 @@ internal sealed class VerdictCheck
     private void Heard(int node, NodeEvent change)
     {
         if (change.Name is "replica-damaged" or "fatal") { _lastFailure = _cluster.Now; }
-        if (change.Name == "replica-damaged") { _damage[(node, change.Shard)] = (_cluster.Nodes[node].Lives, _cluster.Now); }
+        if (change.Name == "replica-damaged")
+        {
+            _damage[(node, change.Shard)] = (_cluster.Nodes[node].Lives, _cluster.Now);
+        }
+
         if (change.Name is "replica-set-aside" or "snapshot-installed") { _damage.Remove((node, change.Shard)); }
     }
 
@@ -149,7 +154,8 @@ internal sealed class VerdictCheck
     {
         bool? isConfirmed = null;
         long end = _cluster.Now + (long)ReadTime.TotalMicroseconds;
-        node.Do(core => core.Read(new LivenessPhase.Read { Shard = core.Map.Keeper, Ended = done => isConfirmed = done }));
+        node.Do(core => core.Read(
+            new LivenessPhase.Read { Shard = core.Map.Keeper, Ended = done => isConfirmed = done }));
         _cluster.RunUntil(c => isConfirmed is not null || c.Now >= end, 2 * ReadTime);
         if (node.Core is null || Now(new SafetySurvey(ServicesOf(node)).LocalAsync()) is not { } facts) { return null; }
         facts = facts with
@@ -175,7 +181,8 @@ internal sealed class VerdictCheck
             MemberReport report = Now(SafetyQuestion.AskAsync(ServicesOf(node), node.Id, CancellationToken.None))!;
             return report with
             {
-                Replicas = report.Replicas.ToImmutableDictionary(static one => one.Key, one => one.Value with { Lag = 0 }),
+                Replicas =
+                    report.Replicas.ToImmutableDictionary(static one => one.Key, one => one.Value with { Lag = 0 }),
             };
         }
     }

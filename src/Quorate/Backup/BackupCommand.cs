@@ -117,7 +117,8 @@ internal static class BackupCommand
             if (parsed.GetValue(skipDamaged) && (!isCluster || pause is not null || parsed.GetValue(incremental)))
             {
                 throw new CliException(
-                    ExitCode.Usage, "--skip-damaged needs --all, and cannot be combined with --every or --incremental.");
+                    ExitCode.Usage,
+                    "--skip-damaged needs --all, and cannot be combined with --every or --incremental.");
             }
 
             BackupKeys keys = keyOptions.Read(parsed, Places.IsRemote(place) ? null : place);

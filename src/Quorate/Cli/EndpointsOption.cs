@@ -118,7 +118,8 @@ internal sealed class EndpointsOption : Option<string>
     private static TimeSpan? ConnectTimeout(ParseResult parsed) =>
         parsed.CommandResult.Command.Options.OfType<Option<double>>().FirstOrDefault(
             static one => one.Name == "--timeout") is { } timeout
-        && parsed.GetResult(timeout) is { Implicit: false } && parsed.GetValue(timeout) is > 3 and <= 86_400 and var time
+        && parsed.GetResult(timeout) is { Implicit: false }
+        && parsed.GetValue(timeout) is > 3 and <= 86_400 and var time
             ? TimeSpan.FromSeconds(time - 1)
             : null;
 

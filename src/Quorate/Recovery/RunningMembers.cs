@@ -151,7 +151,7 @@ internal sealed class RunningMembers(Uri[] endpoints, EndpointAccess access) : I
     {
         ResponseHeader?[] headers = await Task.WhenAll(urls.Select(url => IdentifyAsync(url, stop)));
         stop.ThrowIfCancellationRequested();
-        return [.. urls.Zip(headers).Where(static one => one.Second is not null).Select(one => (one.First, one.Second!))];
+        return [.. from one in urls.Zip(headers) where one.Second is not null select (one.First, one.Second!)];
     }
 
     // The address may belong to another machine by now, so it gets no password.

@@ -136,7 +136,7 @@ public sealed class CertificateReloaderTests : IDisposable
         (SafetyLevel, bool)[] RisksAfter(int days)
         {
             clock.Now = now.AddDays(days);
-            return [.. MemberRisks.OfCertificates(peer, clock.Now).Select(static one => (one.Level, one.PreventsLinks))];
+            return [.. MemberRisks.OfCertificates(peer, clock.Now).Select(one => (one.Level, one.PreventsLinks))];
         }
     }
 
