@@ -5,7 +5,6 @@ using Quorate.Node;
 using Quorate.Node.Files;
 using Quorate.Node.Health;
 using Quorate.Node.Tls;
-using Quorate.Replication;
 using Quorate.Rpc;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;

@@ -30,7 +30,11 @@ public sealed class DumpWriter : IDisposable
     public DumpWriter(DumpHeader header) => Header = header;
 
     /// <summary>Begins a dump of records, which this object disposes of.</summary>
-    public DumpWriter(DumpHeader header, IDumpRecords records) => (Header, _records) = (header, records);
+    public DumpWriter(DumpHeader header, IDumpRecords records)
+    {
+        Header = header;
+        _records = records;
+    }
 
     private enum Stage
     {

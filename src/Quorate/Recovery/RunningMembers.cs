@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Quorate.Cli;
-using Quorate.Client;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 

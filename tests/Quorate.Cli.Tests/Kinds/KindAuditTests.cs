@@ -111,7 +111,7 @@ public sealed class KindAuditTests
         await ForAllAsync(static async (kind, client) =>
         {
             Assert.Equal([Answer.Done], await Ledger.SendAsync(kind, client, Value));
-            Assert.Equal(["0:vvvvvvvv", Value], await kind.ReadAsync(client));
+            Assert.Equal(["0:vvvvvvvv", Value], await kind.ReadAsync(client) ?? []);
         });
         await cluster.RunAsync("role add app");
         Assert.Equal(201, (await http.CallAsync("PUT /api/vhosts/shop")).Status);
