@@ -30,18 +30,22 @@ internal sealed class UnknownCallers(PeerStreamFactory streams)
         }
     }
 
+    /// <summary>Returns the nodes that have called within the last minute.</summary>
+    public MemberRecord[] Recent(long now)
+    {
+        lock (_recent)
+        {
+            _recent.RemoveAll(one => now - one.At > MaxAgeMilliseconds);
+            return [.. _recent.Select(static one => one.Caller)];
+        }
+    }
+
     /// <summary>Asks the callers back, and returns those that count this member as one of their cluster.</summary>
     public async Task<MemberRecord[]> FindMembersAsync(NodeRuntime node)
     {
-        MemberRecord[] callers;
-        lock (_recent)
-        {
-            _recent.RemoveAll(one => node.Time.Milliseconds - one.At > MaxAgeMilliseconds);
-            callers = [.. _recent.Select(static one => one.Caller)];
-        }
-
         MemberRecord?[] found = await Task.WhenAll(
-            callers.Where(one => !node.IsConnectedTo(new(one.Id)) && !node.HasGivenUp(new(one.Id)))
+            Recent(node.Time.Milliseconds)
+                .Where(one => !node.IsConnectedTo(new(one.Id)) && !node.HasGivenUp(new(one.Id)))
                 .Select(one => Task.Run(() => AskBack(node, one))));
         return [.. found.OfType<MemberRecord>().OrderBy(static one => one.Id)];
     }
