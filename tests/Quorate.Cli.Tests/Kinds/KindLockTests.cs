@@ -187,9 +187,8 @@ public sealed class KindLockTests
                 [.. File.ReadAllText(audit).Split('\n')[..^1].Select(static one => JsonNode.Parse(one)!)];
             Assert.DoesNotContain(lines, static line => ClusterUser.IsQualified($"{line["user"]}"));
 
-            // A backup reads a small keyspace twice: it begins a comparison, and then takes a dump.
             Assert.All(Kinds, kind => Assert.Equal(
-                ["root", "root", "root", "root", owners[kind].Split(' ', ':')[^2]],
+                ["root", "root", owners[kind].Split(' ', ':')[^2]],
                 from line in lines
                 where $"{line["event"]} {line["keyspace"]} {line["outcome"]}" == $"snapshot {kind.Name} ok"
                 select $"{line["user"]}"));
