@@ -485,6 +485,20 @@ tests:
             exp_annotations:
               summary: a consumer has held a message for 20m 0s in jobs of the keyspace amqp
               description: quorate queue describe names the consumer. Its messages return when it disconnects.
+  # The dead letters of the topic mail are redriven in time.
+  - interval: 1m
+    input_series:
+      - {series: 'quorate_stream_dead_letters{job="quorate", instance="a", keyspace="kafka", topic="sales.dead-letters"}', values: '2x25'}
+      - {series: 'quorate_stream_dead_letters{job="quorate", instance="a", keyspace="kafka", topic="mail.dead-letters"}', values: '7x10 0x14'}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: QuorateTopicDeadLetters}
+      - eval_time: 21m
+        alertname: QuorateTopicDeadLetters
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate, keyspace: kafka, topic: sales.dead-letters}
+            exp_annotations:
+              summary: 2 dead letters wait in sales.dead-letters of the keyspace kafka
+              description: Their header dead-letter-reason shows why they failed. Remove the cause, and run quorate stream redrive.
   # A locked cluster names no queues.
   - interval: 1m
     input_series:

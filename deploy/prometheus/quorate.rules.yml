@@ -276,6 +276,13 @@ groups:
         annotations:
           summary: '{{ $value }} dead letters wait in {{ or $labels.queue "a queue" }} of the keyspace {{ $labels.keyspace }}'
           description: quorate queue peek shows why they failed. Remove the cause, and run quorate queue redrive.
+      - alert: QuorateTopicDeadLetters
+        expr: sum by (job, keyspace, topic) (quorate_stream_dead_letters) > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} dead letters wait in {{ or $labels.topic "a topic" }} of the keyspace {{ $labels.keyspace }}'
+          description: Their header dead-letter-reason shows why they failed. Remove the cause, and run quorate stream redrive.
       - alert: QuorateQueueDeadLettersBlocked
         expr: max by (job, keyspace, vhost, queue) (quorate_queue_dead_letters_pending > 0)
         for: 20m

@@ -268,6 +268,11 @@ internal sealed class PartPlanning(INodeClient node, Func<string, RpcService?> s
             && (login.Caller?.User ?? login.OfProtocol?.User) is [_, ..] user
             ? ClientId.OwnerOf(ClusterUser.Shown(user))
             : 0;
+        if (question.Position == PlanQuestion.OnlyOwner)
+        {
+            return new([new(keyspace.Shard, Payload: default) { Owner = owner }]);
+        }
+
         return new(
         [
             .. plans.Select(plan => plan.Part with

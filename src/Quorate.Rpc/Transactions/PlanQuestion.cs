@@ -22,6 +22,9 @@ internal sealed record PlanQuestion(int Position, RequestedPart Part, ulong Seed
     /// <summary>A position that asks only for the name of the part's user, from feature level 26.</summary>
     public const int OnlyUser = int.MaxValue;
 
+    /// <summary>A position that asks only for the <see cref="PlannedPart.Owner"/>, from feature level 27.</summary>
+    public const int OnlyOwner = int.MaxValue - 1;
+
     /// <inheritdoc cref="PartRequest.Trace"/>
     public TraceHeaders? Trace { get; init; }
 

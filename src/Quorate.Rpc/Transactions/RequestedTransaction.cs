@@ -60,6 +60,9 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
     /// <summary>False if the answer need not wait for the revisions of the participants.</summary>
     public bool WaitsForRevisions { get; init; }
 
+    /// <summary>Its idempotency key; null if it has none.</summary>
+    public RequestedKey? Key { get; init; }
+
     /// <summary>Parses a body.</summary>
     /// <param name="body">The JSON.</param>
     /// <param name="credentials">For the parts that have none of their own.</param>
@@ -67,8 +70,8 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
     public static RequestedTransaction Parse(ReadOnlySpan<byte> body, PartCredentials credentials)
     {
         JsonElement root = ReadJson(body);
-        CheckFields(root, "The request", "id", "parts", "waitForRevisions");
-        string? id = IdOf(root);
+        CheckFields(root, "The request", "id", "parts", "waitForRevisions", RequestedKey.Field, "epoch");
+        string? id = IdOf(root, "id");
         ImmutableArray<RequestedPart> parts =
         [
             .. ListOf(root, "parts", "The request", TransactionLimits.MaxShards)
@@ -88,7 +91,11 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
         return parts.Sum(static part => part.Conditions.Length) > Max
             || parts.Sum(static part => part.Operations.Length) > Max
             ? throw Invalid($"A transaction can have at most {Max} conditions and {Max} operations.")
-            : new(id, parts) { WaitsForRevisions = FlagOf(root, "waitForRevisions") ?? true };
+            : new(id, parts)
+            {
+                WaitsForRevisions = FlagOf(root, "waitForRevisions") ?? true,
+                Key = RequestedKey.Of(root),
+            };
     }
 
     /// <summary>
@@ -108,6 +115,7 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
             }
         }
 
+        if (Key is not null) { Add(hash, $"{Key.Epoch} {Key.Text}"); }
         return ClientId.Of(Encoding.UTF8.GetBytes(Id), hash.GetHashAndReset());
     }
 
@@ -155,12 +163,12 @@ internal sealed record RequestedTransaction(string? Id, ImmutableArray<Requested
         }
     }
 
-    private static string? IdOf(JsonElement request) =>
-        !request.TryGetProperty("id", out JsonElement value) || value.ValueKind == JsonValueKind.Null ? null
+    internal static string? IdOf(JsonElement request, string field) =>
+        !request.TryGetProperty(field, out JsonElement value) || value.ValueKind == JsonValueKind.Null ? null
         : value.ValueKind == JsonValueKind.String && JsonMarshal.GetRawUtf8Value(value).Length <= MaxCredentialLength
             && value.GetString() is { } id && Encoding.UTF8.GetByteCount(id) is > 0 and <= MaxIdBytes
             ? id
-            : throw Invalid($"The \"id\" must be a string that has from 1 to {MaxIdBytes} bytes.");
+            : throw Invalid($"The \"{field}\" must be a string that has from 1 to {MaxIdBytes} bytes.");
 
     private static RequestedPart ReadPart(JsonElement part, string name, PartCredentials credentials)
     {

@@ -35,6 +35,7 @@ internal sealed record TransactionAnswer(int Status, ReadOnlyMemory<byte> Body)
     public static TransactionAnswer Of(
         RequestedTransaction request, TransactionOutcome outcome, Func<int, IPartPlanner?> plannerOf)
     {
+        if (request.Key?.AnswerTo(outcome) is { } ofKey) { return ofKey; }
         ImmutableArray<(PartLabel Label, PartResult Result)> results =
         [
             .. outcome.Results.Select(static result => (Label: PartLabel.Decode(result.Label.Span)!, Result: result))
@@ -66,8 +67,13 @@ internal sealed record TransactionAnswer(int Status, ReadOnlyMemory<byte> Body)
         }
     }
 
-    private static JsonObject BodyOf(TransactionError error) =>
-        new() { ["error"] = new JsonObject { ["code"] = error.Code, ["message"] = error.Message } };
+    private static JsonObject BodyOf(TransactionError error)
+    {
+        var fields = new JsonObject { ["code"] = error.Code, ["message"] = error.Message };
+        if (MissingTarget.In(error) is { } missing) { fields["missing"] = missing; }
+        if (error.Epoch is { } epoch) { fields["epoch"] = epoch; }
+        return new() { ["error"] = fields };
+    }
 
     /// <summary>The answer with this body.</summary>
     public static TransactionAnswer Of(int status, JsonObject body)

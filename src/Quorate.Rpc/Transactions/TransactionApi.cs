@@ -59,12 +59,18 @@ internal sealed class TransactionApi(
     public Func<ImmutableArray<ShardCommand>, ValueTask>? BeforeRound { get; set; }
 
     /// <summary>Serves one request, whatever is wrong with it.</summary>
-    public async Task<TransactionAnswer> RunAsync(ReadOnlyMemory<byte> body, TransactionCall call)
+    /// <param name="body">Its body.</param>
+    /// <param name="call">What else is known of it.</param>
+    /// <param name="isQuestion">True if it only asks for the outcome of an idempotency key.</param>
+    public async Task<TransactionAnswer> RunAsync(
+        ReadOnlyMemory<byte> body, TransactionCall call, bool isQuestion = false)
     {
         RequestedTransaction request;
         try
         {
-            request = RequestedTransaction.Parse(body.Span, call.Credentials);
+            request = isQuestion
+                ? RequestedKey.ParseQuestion(body.Span, call)
+                : RequestedTransaction.Parse(body.Span, call.Credentials);
         }
         catch (TransactionRefusedException refusal)
         {
@@ -164,7 +170,7 @@ internal sealed class TransactionApi(
         {
             var parts = new List<PlannedPart>();
             error = Objection(request, call);
-            for (int i = 0; i < request.Parts.Length && error is null; i++)
+            for (int i = 0; i < request.Parts.Length && error is null && request.Key is not { Epoch: null }; i++)
             {
                 PlanAnswer answer = await planning
                     .PlanAsync(new(i, request.Parts[i], seed, call.From, isLinearizable) { Trace = trace }, call.Stop)
@@ -173,11 +179,41 @@ internal sealed class TransactionApi(
                 error = answer.Error ?? ProblemOf(parts);
             }
 
+            if (request.Key is { } key && error is null)
+            {
+                error = await AddKeyAsync(key, parts, call).ConfigureAwait(false);
+            }
+
             bool isTransient = error is { IsTransient: true } && !call.Stop.IsCancellationRequested;
             return error is null
                 ? new(plan = [.. parts])
                 : new([], new(isTransient ? TransactionStatus.Unavailable : TransactionStatus.Invalid, []));
         }
+    }
+
+    private async ValueTask<TransactionError?> AddKeyAsync(
+        RequestedKey key, List<PlannedPart> parts, TransactionCall call)
+    {
+        if (node.Level < FeatureLevel.SixthRelease)
+        {
+            return node.MemberLevels.Any(static member => member.Level < FeatureLevel.SixthRelease)
+                ? new(400, "not-supported", "Some members run an older version. Upgrade them to use idempotency keys.")
+                : TransactionError.Unavailable("Not all members have confirmed that they support idempotency keys.");
+        }
+
+        // No shard checks this login again, so the view must be current.
+        RequestedPart login = RequestedKey.LoginOf(call);
+        var question = new PlanQuestion(
+            PlanQuestion.OnlyOwner, login, Seed: 0, call.From, IsLinearizable: !login.Credentials.IsAnonymous);
+        PlanAnswer answer = await planning.PlanAsync(question, call.Stop).ConfigureAwait(false);
+        if (answer.Error is { Status: 401 } denial)
+        {
+            return denial with { Message = $"An idempotency key belongs to the request's own login. {denial.Message}" };
+        }
+
+        if (answer.Error is not null) { return answer.Error; }
+        key.AddTo(parts, login.Keyspace, answer.Parts[0].Owner);
+        return ProblemOf(parts);
     }
 
     /// <summary>Says why a request is refused before any keyspace sees it; null if it is not.</summary>

@@ -13,6 +13,9 @@ internal sealed record TransactionError(int Status, string Code, string Message)
     /// <summary>Nothing happened, and the same request may succeed later.</summary>
     public bool IsTransient => Status == 429;
 
+    /// <summary>The current epoch of the request's idempotency key, if the request had another one.</summary>
+    public int? Epoch { get; init; }
+
     public static TransactionError Invalid(string message) => new(400, "invalid", message);
 
     public static TransactionError Unauthenticated(string message) => new(401, "unauthenticated", message);

@@ -17,6 +17,9 @@ internal sealed class TransactionRoute(ServedKeyspace served)
     /// <summary>The path on the client port.</summary>
     public const string Path = "/v1/transactions";
 
+    /// <summary>The path that tells whether an idempotency key has committed.</summary>
+    public const string OutcomePath = "/v1/transactions/outcome";
+
     /// <summary>The path of the OpenAPI document, which describes all of these routes.</summary>
     public const string DocumentPath = "/v1/openapi.json";
 
@@ -31,7 +34,7 @@ internal sealed class TransactionRoute(ServedKeyspace served)
     }.ToImmutableDictionary(StringComparer.Ordinal);
 
     /// <summary>The paths of all routes.</summary>
-    public static ImmutableArray<string> Paths { get; } = [Path, DocumentPath, .. Actions.Keys];
+    public static ImmutableArray<string> Paths { get; } = [Path, OutcomePath, DocumentPath, .. Actions.Keys];
 
     /// <summary>True if a request is for one of the routes.</summary>
     public static bool Claims(HttpContext context) => Paths.Contains(context.Request.Path.Value!);
@@ -154,6 +157,6 @@ internal sealed class TransactionRoute(ServedKeyspace served)
         };
         return Actions.TryGetValue(path, out MessageAction action)
             ? await messages.RunAsync(action, body, call, memory.Replies)
-            : await api.RunAsync(body, call);
+            : await api.RunAsync(body, call, isQuestion: path == OutcomePath);
     }
 }

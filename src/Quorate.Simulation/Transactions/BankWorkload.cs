@@ -11,6 +11,7 @@ namespace Quorate.Simulation;
 internal sealed record BankWorkload : TransactionWorkload, ISimLedger
 {
     private const int EventsOfEach = 3;
+    private const int MaxKeyedRequests = 5;
 
     private readonly List<Transfer> _transfers = [];
 
@@ -19,6 +20,9 @@ internal sealed record BankWorkload : TransactionWorkload, ISimLedger
 
     /// <summary>An etcd keyspace that some transfers write to, and that may be deleted. Default: null.</summary>
     public string? Scratch { get; init; }
+
+    /// <summary>True if some transfers have an idempotency key. Default: false.</summary>
+    public bool UsesKeys { get; init; }
 
     /// <inheritdoc/>
     public override string Name => "bank";
@@ -134,12 +138,50 @@ internal sealed record BankWorkload : TransactionWorkload, ISimLedger
             }
 
             transfer.Fate = CommitFate.Unknown;
-            session.Commit(RequestOf(session, transfer, seen), answer =>
+            if (UsesKeys && session.Random.Chance(1, 3))
             {
-                (transfer.Fate, transfer.Answered) = (answer.Fate, session.Cluster.Now);
-                session.End(operation, answer.Fate);
-            });
+                CommitWithKey(session, transfer, seen, End);
+            }
+            else
+            {
+                session.Commit(RequestOf(session, transfer, seen), answer => End(answer.Fate));
+            }
         });
+
+        void End(CommitFate fate)
+        {
+            (transfer.Fate, transfer.Answered) = (fate, session.Cluster.Now);
+            session.End(operation, fate);
+        }
+    }
+
+    // The requests have no id and other coordinators, so only their idempotency key keeps a second one from committing.
+    // The client ends with a question whenever one of them may have committed.
+    private void CommitWithKey(Session session, Transfer transfer, List<Seen> seen, Action<CommitFate> end)
+    {
+        int epoch = 0;
+        Send(MaxKeyedRequests, mayCommit: false);
+
+        void Send(int left, bool mayCommit)
+        {
+            bool asks = mayCommit && (left <= 2 || session.Random.Chance(1, 2));
+            var request = new SimTransaction
+            {
+                Key = transfer.Name,
+                Epoch = asks ? 0 : epoch,
+                Parts = asks ? [] : RequestOf(session, transfer, seen).Parts,
+            };
+            session.Commit(request, answer =>
+            {
+                epoch = answer.Epoch ?? epoch;
+                mayCommit = asks
+                    ? answer.Fate != CommitFate.ConditionFailed
+                    : mayCommit || answer.Fate == CommitFate.Unknown;
+                if (answer.Fate == CommitFate.Committed) { end(CommitFate.Committed); }
+                else if (left > 1 && (mayCommit || session.Random.Chance(2, 3))) { Send(left - 1, mayCommit); }
+                else { end(mayCommit ? CommitFate.Unknown : CommitFate.Refused); }
+            });
+        }
     }
 
     private SimTransaction RequestOf(Session session, Transfer transfer, List<Seen> seen)

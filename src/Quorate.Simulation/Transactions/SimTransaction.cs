@@ -23,6 +23,12 @@ internal sealed class SimTransaction
     /// <summary>The id by which the client can repeat it; null if it has none.</summary>
     public string? Id { get; init; }
 
+    /// <summary>Its idempotency key; null if it has none. Without parts, it asks for the key's outcome.</summary>
+    public string? Key { get; init; }
+
+    /// <summary>The epoch of its key.</summary>
+    public int Epoch { get; init; }
+
     /// <summary>Words of the error with which a rule may refuse it; null if it breaks no rule.</summary>
     public string? Refusal { get; set; }
 
@@ -47,7 +53,15 @@ internal sealed class SimTransaction
     }
 
     /// <summary>Returns the body of <c>POST /v1/transactions</c>.</summary>
-    public string ToJson() => new JsonObject
+    public string ToJson()
+    {
+        JsonObject body = Parts.Count == 0 && Key is not null ? new() { ["ageMs"] = 0 } : Body();
+        if (Key is not null) { body["idempotencyKey"] = Key; }
+        if (Epoch > 0) { body["epoch"] = Epoch; }
+        return body.ToJsonString();
+    }
+
+    private JsonObject Body() => new()
     {
         ["id"] = Id,
         ["parts"] = new JsonArray([.. Parts.Select(static part => new JsonObject
@@ -58,7 +72,7 @@ internal sealed class SimTransaction
                 .. part.Conditions.Select(static condition => condition.DeepClone())]),
             ["then"] = new JsonArray([.. part.Operations.Select(static operation => operation.DeepClone())]),
         })]),
-    }.ToJsonString();
+    };
 }
 
 /// <summary>What became of a transaction.</summary>
@@ -84,12 +98,17 @@ internal sealed record SimCommit(CommitFate Fate)
     /// <summary>For each part and operation, the value that it has read. A list is joined with commas.</summary>
     public ImmutableArray<ImmutableArray<string?>> Results { get; init; } = [];
 
+    /// <summary>The epoch of the request's idempotency key, if the request had another one.</summary>
+    public int? Epoch { get; init; }
+
     /// <summary>The value that one operation has read.</summary>
     public string? this[(int Part, int Operation) position] => Results[position.Part][position.Operation];
 
     /// <summary>Reads a response. Returns null for one that no request of a workload deserves.</summary>
     public static SimCommit? Read(int status, string body, string? refusal = null) => status switch
     {
+        200 when JsonNode.Parse(body) is JsonObject { Count: 1 } outcome =>
+            new((bool)outcome["committed"]! ? CommitFate.Committed : CommitFate.ConditionFailed),
         200 => new(CommitFate.Committed)
         {
             Results =
@@ -99,6 +118,9 @@ internal sealed record SimCommit(CommitFate Fate)
             ],
         },
         409 => new(CommitFate.ConditionFailed),
+        422 when body.Contains("already-committed", StringComparison.Ordinal) => new(CommitFate.Committed),
+        422 when (int?)JsonNode.Parse(body)!["error"]!["epoch"] is { } epoch =>
+            new(CommitFate.ConditionFailed) { Epoch = epoch },
         503 => new(CommitFate.Unknown),
         404 or 429 or 507 => new(CommitFate.Refused),
         400 when body.Contains("The lease ", StringComparison.Ordinal) => new(CommitFate.Refused),

@@ -62,7 +62,8 @@ internal sealed class SimTransactionServer : SimDoorServer
         async Task CommitAsync()
         {
             TransactionAnswer response = await _open!.Value.Door.Api!
-                .RunAsync(Encoding.UTF8.GetBytes(request.ToJson()), new()).ConfigureAwait(false);
+                .RunAsync(Encoding.UTF8.GetBytes(request.ToJson()), new(), isQuestion: request.Parts.Count == 0)
+                .ConfigureAwait(false);
             string body = Encoding.UTF8.GetString([.. response.Pieces.SelectMany(static piece => piece.ToArray())]);
             _cluster.Note(Node.Index, $"answers {request.ToJson()} with {body.TrimEnd()}");
             result = SimCommit.Read(response.Status, body, request.Refusal)

@@ -10,6 +10,8 @@ namespace Quorate.Simulation;
 /// </summary>
 internal static class TransactionScenario
 {
+    private const ulong FirstSeedWithKeys = 1_500_000_000; // Lower seeds keep their recorded runs.
+
     private static readonly ImmutableArray<string> Etcd = ["red", "green"];
 
     /// <summary>Every tenth run ends with a quorum loss, whose survivors hold every committed entry.</summary>
@@ -31,7 +33,14 @@ internal static class TransactionScenario
         ImmutableArray<string> all = values is null ? etcd : [values.Name, .. etcd];
         TransactionWorkload[] workloads =
         [
-            new BankWorkload { Keyspaces = all, Keys = 3 + random.Below(8), Events = events?.Name, Scratch = scratch },
+            new BankWorkload
+            {
+                Keyspaces = all,
+                Keys = 3 + random.Below(8),
+                Events = events?.Name,
+                Scratch = scratch,
+                UsesKeys = seed >= FirstSeedWithKeys,
+            },
             new ListTransactionWorkload { Keyspaces = all, Keys = 2 + random.Below(8) },
             new LeasedKeyWorkload { Keyspaces = etcd, Keys = 1 + random.Below(3) },
         ];

@@ -26,7 +26,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     private readonly RemovalSteps _removal = new();
     private readonly ByteWriter _command = new();
     private readonly TransactionBook _transactions = new();
-    private KvPartRunner? _parts;
+    private IdempotentParts? _parts;
     private KvMeta? _meta;
     private bool _isMetaWritten = true;
     private bool _isRestoring;
@@ -134,7 +134,8 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
 
     private bool TryApplyTransaction(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
-        if (!_transactions.TryApply(command, _parts ??= new(this, _auth, _alarms), store, reply)) { return false; }
+        _parts ??= new(new(this, _auth, _alarms), _transactions);
+        if (!_transactions.TryApply(command, _parts, store, reply)) { return false; }
         if (Meta.HasLocks != _transactions.HasLocks) { SetMeta(Meta with { HasLocks = _transactions.HasLocks }); }
         ReplyBytes = reply.Length;
         return true;

@@ -112,6 +112,9 @@ public sealed class TransactionBook : IShardTransactions
         return answer is not null;
     }
 
+    /// <summary>Has <see cref="Cleanup"/> expect a row that a part has added to the outcomes.</summary>
+    internal void NoteOutcome(long clock) => _outcomes.Note(clock);
+
     /// <summary>Notes the time for recovery, and opens the gates that have expired.</summary>
     public void ApplyTimer(long due, IStoreWriter store)
     {

@@ -14,6 +14,7 @@ namespace Quorate.Conformance.Tests.Transactions;
 public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<MessageServer>, IAsyncLifetime
 {
     private const string Commit = "/v1/transactions";
+    private const string Outcome = "/v1/transactions/outcome";
     private const string Receive = "/v1/messages/receive";
     private const string Reject = "/v1/messages/reject";
     private const string Leave = "/v1/messages/leave";
@@ -66,6 +67,7 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
     // The server lists what it knows when it refuses something unknown.
     [Theory]
     [InlineData("Transaction", Commit, "{'zz':1}")]
+    [InlineData("OutcomeQuestion", Outcome, "{'zz':1}")]
     [InlineData("EtcdPart RedisPart KafkaPart DynamoDbPart QueuePart", Commit, "{'parts':[{'zz':1}]}")]
     [InlineData("TopicConsumer", Receive, "{'keyspace':'kafka','zz':1}")]
     [InlineData("TopicConsumer", Leave, "{'keyspace':'kafka','zz':1}")]
@@ -114,7 +116,11 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
 
         // These need a member that fails or fills up at one moment.
         Assert.Equal(
-            [$"{Commit} 503", $"{Receive} 503", $"{Receive} 507", $"{Reject} 503"], _document.UnusedAnswers);
+            [
+                $"{Commit} 503", $"{Outcome} 503", $"{Outcome} 507", $"{Receive} 503", $"{Receive} 507",
+                $"{Reject} 503",
+            ],
+            _document.UnusedAnswers);
     }
 
     private static string[] Sorted(IEnumerable<string> names) => [.. names.Distinct().Order(StringComparer.Ordinal)];
@@ -192,6 +198,16 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
         await SendAsync(200, Commit, second);
         await SendAsync(422, Commit, second.Replace("'x'", "'y'", StringComparison.Ordinal));
 
+        string hash = Convert.ToHexString(System.Security.Cryptography.SHA256.HashData("[1]"u8));
+        string keyed = "{'idempotencyKey':'k','epoch':1,"
+            + Parts(Part("redis", $"'if':[{{'read':['GET','k'],'sha256':'{hash}'}}]"))[1..];
+        await SendAsync(422, Commit, keyed);
+        await SendAsync(200, Outcome, "{'idempotencyKey':'k','ageMs':0}");
+        await SendAsync(409, Commit, keyed.Replace("'GET','k'", "'GET','n'", StringComparison.Ordinal));
+        await SendAsync(200, Commit, keyed);
+        await SendAsync(422, Outcome, "{'idempotencyKey':'other'}");
+        await SendAsync(400, Commit, Parts(Part("kafka", "'then':[['produce','none','k','v']]")));
+
         await SendAsync(200, Commit, Parts(Part("default", $"'then':[['put','large','{new string('v', 70_000)}']]")));
         string large = "{'id':'b'," + Parts(Part("default", "'then':[['get','large'],['put','x',1]]"))[1..];
         string untrue = "{'id':'c'," + Parts(Part("default", "'if':[{'key':'k','version':0}]"))[1..];
@@ -206,7 +222,10 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
     {
         const string Poll = "'consumer':'c','cursor':null,'max':2,'waitMs':20000";
         (string Keyspace, string Source)[] consumers =
-            [("kafka", "'topic':'t','group':'g'"), ("amqp", "'queue':'q','vhost':'/','visibilitySeconds':3600")];
+        [
+            ("kafka", "'topic':'t','group':'g','sessionMs':45000"),
+            ("amqp", "'queue':'q','vhost':'/','visibilitySeconds':3600"),
+        ];
         foreach ((string keyspace, string source) in consumers)
         {
             JsonNode messages =
@@ -252,6 +271,16 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
             string For(string keyspace) =>
                 path == Commit ? Parts(Part(keyspace, "'then':[['offset','g','t',0]]")) : Part(keyspace, "'max':1");
         }
+
+        const string Question = "{'idempotencyKey':'k'}";
+        await SendAsync(400, Outcome, "{");
+        await SendAsync(401, Outcome, Question, request => request.RequestUri = At($"/keyspaces/team{Outcome}"));
+        await SendAsync(403, Outcome, Question, static request => request.Headers.Add("Origin", "http://other"));
+        await SendAsync(404, Outcome, Question, request => request.RequestUri = At($"/keyspaces/none{Outcome}"));
+        await SendAsync(405, Outcome, "", static request => request.Method = HttpMethod.Put);
+        await SendAsync(413, Outcome, $"[{string.Join(',', Enumerable.Repeat("100", 100_001))}]");
+        await SendAsync(421, Outcome, Question, static request => request.Headers.Host = "other");
+        await SendAsync(429, Outcome, Question, request => request.RequestUri = At($"/keyspaces/one{Outcome}"));
 
         await SendAsync(200, TransactionRoute.DocumentPath, "", static request => request.Method = HttpMethod.Get);
         await SendAsync(405, TransactionRoute.DocumentPath, "");

@@ -81,20 +81,7 @@ public sealed class TopicMessageTests(MessageServer server) : IClassFixture<Mess
 
         // A consumer that falls silent loses its partitions when its session ends, and can join again.
         await SharedAsync();
-        await _kafka.AskAsync(
-            new IncrementalAlterConfigsRequest
-            {
-                Resources =
-                [
-                    new()
-                    {
-                        Type = (sbyte)SettingOwner.Group,
-                        Name = "shared",
-                        Configs = [new() { Name = "consumer.session.timeout.ms", Value = "6000" }],
-                    },
-                ],
-            },
-            version: 0, static response => Done(response.Results[0].Error), Stop);
+        await SetSessionAsync("shared", "6000");
         await second.ReceiveAsync();
         await Eventually.TrueAsync(
             async () =>
@@ -113,6 +100,17 @@ public sealed class TopicMessageTests(MessageServer server) : IClassFixture<Mess
 
         static async Task<int[]> PartitionsAsync(HttpConsumer consumer) =>
             [.. (await consumer.ReceiveAsync()).Select(static one => (int)one["partition"]!).Order()];
+    }
+
+    [Fact]
+    public async Task A_consumer_that_chose_a_short_session_is_replaced_before_the_groups_session_ends()
+    {
+        HttpConsumer killed = await CreateAsync("restart", partitions: 1);
+        await SetSessionAsync("restart", "1800000");
+        await ProduceAsync("restart", ["a"]);
+        for (int i = 0; i < 3; i++) { await killed.NextAsync("'sessionMs':6000"); }
+
+        Assert.Equal(["a"], ValuesOf(await OfTopic(server.Endpoint, "kafka", "restart", "restarted").NextAsync()));
     }
 
     [Fact]
@@ -318,6 +316,21 @@ public sealed class TopicMessageTests(MessageServer server) : IClassFixture<Mess
             Topics = [new() { Name = topic, Partitions = [new() { Records = batch }] }],
         },
         version: 7, static response => Done(response.Topics[0].Partitions[0].Error), Stop);
+
+    private Task<bool> SetSessionAsync(string group, string milliseconds) => _kafka.AskAsync(
+        new IncrementalAlterConfigsRequest
+        {
+            Resources =
+            [
+                new()
+                {
+                    Type = (sbyte)SettingOwner.Group,
+                    Name = group,
+                    Configs = [new() { Name = "consumer.session.timeout.ms", Value = milliseconds }],
+                },
+            ],
+        },
+        version: 0, static response => Done(response.Results[0].Error), Stop);
 
     private Task<bool> DeleteAsync(string topic, long before) => _kafka.AskAsync(
         new DeleteRecordsRequest { Topics = [new() { Name = topic, Partitions = [new() { Offset = before }] }] },

@@ -109,6 +109,9 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
     /// <summary>What the client calls itself.</summary>
     public string ClientId { get; set; } = "";
 
+    /// <inheritdoc cref="Machine.Groups.ConsumerReport.SessionTimeout"/>
+    public int? ConsumerSessionTimeout { get; set; }
+
     /// <summary>
     /// True for the dashboard and the <c>quorate stream</c> commands. They do not follow a partition's leader, so this
     /// member reaches the shards that it lacks for them.

@@ -15,6 +15,6 @@ internal static class StreamCommand
     {
         TopicCommands.List(), TopicCommands.Describe(), TopicCommands.Create(), TopicCommands.Update(),
         TopicCommands.Delete(), ProduceCommand.Create(), ConsumeCommand.Create(),
-        GroupCommands.Groups(), GroupCommands.Lag(), ResetOffsetsCommand.Create(),
+        GroupCommands.Groups(), GroupCommands.Lag(), ResetOffsetsCommand.Create(), RedriveCommand.Create(),
     };
 }

@@ -16,6 +16,13 @@ internal sealed class QueueSource(Func<string, QueueKeyspace> keyspaceOf) : IMes
 {
     private const int HeaderCopies = 4; // The objects of small headers are larger than their text.
 
+    private static readonly (string Name, MessageProperty Property)[] Properties =
+    [
+        ("contentType", MessageProperty.ContentType), ("contentEncoding", MessageProperty.ContentEncoding),
+        ("correlationId", MessageProperty.CorrelationId), ("replyTo", MessageProperty.ReplyTo),
+        ("type", MessageProperty.Type),
+    ];
+
     /// <inheritdoc/>
     public ImmutableArray<string> Fields => ["queue", "vhost", "visibilitySeconds"];
 
@@ -116,7 +123,7 @@ internal sealed class QueueSource(Func<string, QueueKeyspace> keyspaceOf) : IMes
         receipt.Text(queue.Name);
         entry.Receipt.Write(receipt);
         ReadOnlySpan<byte> id = stored.Properties[MessageProperty.MessageId];
-        return new(MessageRequest.ReceiptOf(receipt.Written), Condition: null, new("ack", $"{entry.Receipt}"), new()
+        var content = new JsonObject
         {
             ["queue"] = queue.Name,
             ["messageId"] = id.IsEmpty ? shown.Id : Encoding.UTF8.GetString(id),
@@ -126,7 +133,14 @@ internal sealed class QueueSource(Func<string, QueueKeyspace> keyspaceOf) : IMes
             ["key"] = JsonBytes.Write(stored.RoutingKey),
             ["value"] = ReceivedMessage.JsonOf(stored.Body),
             ["headers"] = headers,
-        });
+        };
+        foreach ((string name, MessageProperty property) in Properties)
+        {
+            if (!stored.Properties.Has(property)) { continue; }
+            content[name] = Encoding.UTF8.GetString(stored.Properties[property]);
+        }
+
+        return new(MessageRequest.ReceiptOf(receipt.Written), Condition: null, new("ack", $"{entry.Receipt}"), content);
     }
 
     // Numbers, Booleans, lists and tables become their JSON text.

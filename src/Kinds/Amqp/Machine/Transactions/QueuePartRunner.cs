@@ -54,7 +54,7 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
         if ((CheckReceipts(own) ?? CheckMessages(own, fanOuts)) is { } refusal) { return refusal.Write(results); }
         foreach (PartStep step in own.Steps)
         {
-            results.VarUInt(step is TopicStep ? Execute(fanOuts.Dequeue()) : Execute(step));
+            results.VarUInt(step is TopicStep ? Execute(fanOuts.Dequeue()) : Execute(step, command.Level));
         }
 
         return TransactionStatus.Done;
@@ -204,7 +204,7 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
             : Invalid("A delayed message cannot be mandatory, because it is routed only when its delay ends.");
     }
 
-    private ulong Execute(PartStep step)
+    private ulong Execute(PartStep step, int level)
     {
         if (step is not PublishStep publish)
         {
@@ -216,8 +216,12 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
         }
 
         _state.Host = _state.Topology.Host(publish.VirtualHost)!;
+        var message = Message.Read(publish.Encoded.Span);
+
+        // Only a rejection publishes a message that has died. Its queues must count it as a dead letter.
+        if (message.HasDied && level >= FeatureLevel.SixthRelease) { message = message with { Visited = [] }; }
         if (publish.Terms is { } terms) { SendRules.Publish(_state, publish.Encoded.Span, terms); }
-        else { _state.Publisher.Publish(Message.Read(publish.Encoded.Span), publish.Encoded.Span); }
+        else { _state.Publisher.Publish(message, publish.Encoded.Span); }
 
         return 1 + (ulong)_state.Publisher.Router.Targets.Count;
     }

@@ -57,7 +57,7 @@ internal static class ConsumerGroupHeartbeatApi
         return reply;
 
         bool IsSteady(IReadView view, WatchedMember member) =>
-            (reply = IdleRequests.ReplyTo(view, member, who)) is not null;
+            (reply = IdleRequests.ReplyTo(view, member, who, call.Session.ConsumerSessionTimeout)) is not null;
     }
 
     private static async ValueTask<ConsumerReply> ProposeAsync(KafkaCall call, ConsumerGroupHeartbeatRequest request)
@@ -96,6 +96,7 @@ internal static class ConsumerGroupHeartbeatApi
             ClientId = joins ? call.Session.ClientId : "",
             Host = joins ? GroupRequests.HostOf(call.Session) : "",
             RebalanceTimeout = request.RebalanceTimeoutMs,
+            SessionTimeout = call.Session.ConsumerSessionTimeout,
             Rack = request.RackId,
             Assignor = request.Assignor,
             Pattern = request.TopicRegex,

@@ -25,6 +25,8 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
 {
     private const int DefaultMessages = 100;
     private const int RebalanceMilliseconds = 30_000;
+    private const int MinSessionMilliseconds = 6000;
+    private const int MaxSessionMilliseconds = 45_000;
     private const int MinPartitionBytes = 1024;
     private const int MaxPartitionBytes = 256 * 1024;
 
@@ -39,6 +41,7 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
     {
         (int max, TimeSpan wait) = (_call.Request.Max ?? DefaultMessages, _call.Request.Wait);
         (_epoch, int turn) = ReadCursor(_call.Request.Cursor);
+        client.SetSessionTimeout(_call.Request.Number("sessionMs", MinSessionMilliseconds, MaxSessionMilliseconds));
         TimeProvider clock = client.Keyspace.Scheduler;
         long began = clock.GetTimestamp();
         while (true)
@@ -112,6 +115,8 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
         var headers = new JsonObject();
         foreach ((string name, ReadOnlyMemory<byte>? value) in record.Headers)
         {
+            // A handler that copies its record's headers must not hide the copy from other groups.
+            if (name == DeadLetterRecords.RedriveHeader) { continue; }
             headers[name] = ReceivedMessage.JsonOf(value.GetValueOrDefault().Span);
         }
 
@@ -191,6 +196,7 @@ internal sealed class GroupConsumer(SessionClient client, IPartPlanner planner, 
             int share = (max - messages.Count + others) / (others + 1);
             (List<StreamRecord> records, long next) =
                 await page.ReadAsync(fetched[partition], committed, share).ConfigureAwait(false);
+            records.RemoveAll(record => DeadLetterRecords.IsForOthers(record, topic, group));
             if (records.Count == 0 && next > committed) { gaps.Add(new(group, id, partition, committed, next)); }
             foreach ((int index, StreamRecord record) in records.Index())
             {

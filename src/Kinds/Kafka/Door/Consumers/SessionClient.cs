@@ -37,6 +37,12 @@ internal sealed class SessionClient : KafkaClient, IDisposable
     /// <summary>The error for a keyspace that cannot be read now.</summary>
     public static MessageException NoLeader() => MessageException.Unavailable("The keyspace has no leader.");
 
+    /// <summary>Sets the session timeout of its heartbeats, in milliseconds. Null keeps that of the group.</summary>
+    public void SetSessionTimeout(int? milliseconds) => _session.ConsumerSessionTimeout =
+        milliseconds is null || Call.Sender.Level >= FeatureLevel.SixthRelease
+            ? milliseconds
+            : throw new MessageException(400, "not-supported", "The field \"sessionMs\" needs all members upgraded.");
+
     /// <summary>Becomes the request's user, and checks that the user may consume a topic in a group.</summary>
     public async Task LogInAsync(string group, string topic)
     {

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Core;
 using Quorate.Doors.Transactions;
@@ -20,13 +19,10 @@ namespace Quorate.Kafka.Door.Consumers;
 /// <param name="planner">Plans the commits.</param>
 internal sealed class TopicSource(Func<string, KafkaKeyspace> keyspaceOf, IPartPlanner planner) : IMessageSource
 {
-    private const string Suffix = ".dead-letters";
     private const int MaxGroupBytes = 1000;
-    private const int MaxContentBytes = TopicSettings.MaxBatchBytes - (8 * 1024); // The rest is for the origin.
-    private const int HeaderOverhead = 8;
 
     /// <inheritdoc/>
-    public ImmutableArray<string> Fields => ["topic", "group"];
+    public ImmutableArray<string> Fields => ["topic", "group", "sessionMs"];
 
     /// <inheritdoc/>
     public Task<(string Cursor, List<ReceivedMessage> Messages)> ReceiveAsync(MessageCall call) =>
@@ -44,10 +40,11 @@ internal sealed class TopicSource(Func<string, KafkaKeyspace> keyspaceOf, IPartP
     {
         (var receipt, string reason) = (RecordReceipt.Decode(call.Request.Receipt), call.Request.Reason);
         string topic = receipt.Partition.Topic;
-        string target = topic[..Math.Min(topic.Length, TopicNames.MostCharacters - Suffix.Length)] + Suffix;
+        string target = DeadLetterRecords.TopicFor(topic);
         return ServeAsync(call, receipt.Group, topic, async client =>
         {
-            StreamRecord letter = LetterOf(await FindAsync(client, receipt).ConfigureAwait(false), receipt, reason);
+            StreamRecord letter =
+                DeadLetterRecords.LetterOf(await FindAsync(client, receipt).ConfigureAwait(false), receipt, reason);
             await CreateAsync(client, target).ConfigureAwait(false);
             var produce = new JsonArray("produce", target, null, null);
             PartRequest part = call.Sender with
@@ -117,31 +114,6 @@ internal sealed class TopicSource(Func<string, KafkaKeyspace> keyspaceOf, IPartP
         {
             // Another consumer was faster.
         }
-    }
-
-    // A record that was compressed can exceed the largest batch. Its dead letter then only says where it is.
-    private static StreamRecord LetterOf(StreamRecord record, RecordReceipt receipt, string reason)
-    {
-        long bytes = (record.Key?.Length ?? 0) + (record.Value?.Length ?? 0) + record.Headers.Sum(static header =>
-            (long)HeaderOverhead + Encoding.UTF8.GetByteCount(header.Name) + (header.Value?.Length ?? 0));
-        if (bytes > MaxContentBytes)
-        {
-            string note = $"The record at offset {receipt.Offset} of {receipt.Partition} is too large to be copied.";
-            record = new(Key: null, Encoding.UTF8.GetBytes(note)) { Headers = [Header("omitted-bytes", $"{bytes}")] };
-        }
-
-        return new(record.Key, record.Value)
-        {
-            Headers =
-            [
-                .. record.Headers, Header("reason", reason), Header("group", receipt.Group),
-                Header("topic", receipt.Partition.Topic), Header("partition", $"{receipt.Partition.Number}"),
-                Header("offset", $"{receipt.Offset}"),
-            ],
-        };
-
-        static (string, ReadOnlyMemory<byte>?) Header(string name, string value) =>
-            ($"dead-letter-{name}", Encoding.UTF8.GetBytes(value));
     }
 
     private static MessageException ErrorOf(StreamException e) => e.Error switch

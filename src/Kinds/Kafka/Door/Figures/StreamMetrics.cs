@@ -1,6 +1,7 @@
 using System.Globalization;
 using Quorate.Core;
 using Quorate.Doors.Metrics;
+using Quorate.Kafka.Door.Consumers;
 using Quorate.Raft;
 
 namespace Quorate.Kafka.Door.Figures;
@@ -24,6 +25,10 @@ internal static class StreamMetrics
         WriteTopics(
             "quorate_stream_size_bytes", "gauge", "Size of a topic's records in wire format.",
             static topic => topic.Bytes);
+        WriteTopics(
+            "quorate_stream_dead_letters", "gauge", "Records in a topic whose name ends with .dead-letters.",
+            static topic => topic.Partitions.Sum(static partition => partition.Next - partition.Start),
+            suffix: DeadLetterRecords.Suffix);
         page.Begin(
             Lag, "gauge", "Consumer group lag on a topic, in records. For a change topic, it counts revisions.");
         foreach ((string keyspace, StreamFigures figures, (string, string)[] labels) in all)
@@ -42,12 +47,13 @@ internal static class StreamMetrics
         }
 
         // A reader that may not see names gets the sum of all topics.
-        void WriteTopics(string name, string type, string help, Func<TopicFigures, long> value)
+        void WriteTopics(string name, string type, string help, Func<TopicFigures, long> value, string suffix = "")
         {
             page.Begin(name, type, help);
             foreach ((string keyspace, StreamFigures figures, (string, string)[] labels) in all)
             {
-                IEnumerable<TopicFigures> topics = figures.Topics.Where(static topic => !topic.IsChanges);
+                IEnumerable<TopicFigures> topics = figures.Topics
+                    .Where(topic => !topic.IsChanges && topic.Name.EndsWith(suffix, StringComparison.Ordinal));
                 IEnumerable<(string, long)> samples = page.MayNameDataOf(keyspace)
                     ? topics.Take(MostTopics).Select(topic => (topic.Name, value(topic)))
                     : [("", topics.Sum(value))];

@@ -87,7 +87,7 @@ public static class ConsumerHeartbeat
         // A member without any protocol would count as one that has only been promised an id.
         var facts = new MemberFacts(
             id, instance, report.ClientId, report.Host,
-            GroupSettings.NumberOf(state.Store, name, BrokerSettings.ConsumerSession),
+            report.SessionTimeout ?? GroupSettings.NumberOf(state.Store, name, BrokerSettings.ConsumerSession),
             report.RebalanceTimeout, [new("", default)]);
         ConsumerSubscription wanted = report.Change(member?.Subscription ?? ConsumerSubscription.None)!;
         if (!group.HasRoom(member, facts.Bytes + wanted.Bytes)) { return new(StreamError.GroupMaxSizeReached); }
@@ -149,7 +149,8 @@ public static class ConsumerHeartbeat
 
         MemberFacts facts = member.Facts with
         {
-            SessionTimeout = GroupSettings.NumberOf(state.Store, group.Name, BrokerSettings.ConsumerSession),
+            SessionTimeout = report.SessionTimeout
+                ?? GroupSettings.NumberOf(state.Store, group.Name, BrokerSettings.ConsumerSession),
             RebalanceTimeout = report.RebalanceTimeout < 0 ? member.Facts.RebalanceTimeout : report.RebalanceTimeout,
         };
         if (facts != member.Facts) { group.Put(state.Store, member, facts); }

@@ -25,6 +25,12 @@ public sealed record ConsumerReport(MemberClaim Who)
     /// <summary>The milliseconds that the member may take to revoke partitions; -1 if unchanged.</summary>
     public int RebalanceTimeout { get; init; } = -1;
 
+    /// <summary>
+    /// The session timeout that a consumer of <c>/v1/messages</c> has chosen, in milliseconds; null for that of the
+    /// group. It needs <see cref="FeatureLevel.SixthRelease"/>.
+    /// </summary>
+    public int? SessionTimeout { get; init; }
+
     /// <summary>The member's rack.</summary>
     public string? Rack { get; init; }
 
@@ -51,6 +57,7 @@ public sealed record ConsumerReport(MemberClaim Who)
         Pattern = reader.Bool() ? reader.Text() : null,
         Names = reader.Bool() ? ConsumerSubscription.ReadNames(ref reader) : null,
         Owned = reader.Bool() ? GroupPartition.ReadList(ref reader) : null,
+        SessionTimeout = reader.Remaining > 0 ? reader.Count(int.MaxValue) : null,
     };
 
     /// <summary>Writes it to a command.</summary>
@@ -70,6 +77,7 @@ public sealed record ConsumerReport(MemberClaim Who)
         if (Names is { } names) { to.Texts(names); }
         to.Bool(Owned.HasValue);
         if (Owned is { } owned) { GroupPartition.WriteList(to, owned); }
+        if (SessionTimeout is { } timeout) { to.VarUInt((ulong)timeout); }
     }
 
     /// <summary>Returns the subscription with the reported changes; null if the report does not touch it.</summary>

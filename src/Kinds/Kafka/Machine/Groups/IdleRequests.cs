@@ -15,7 +15,8 @@ public static class IdleRequests
         Find(store, watched, who) is { Group.IsConsumerProtocol: false };
 
     /// <summary>Returns the reply to a heartbeat that reports no change; null if it must be applied.</summary>
-    public static ConsumerReply? ReplyTo(IStoreReader store, WatchedMember watched, in MemberClaim who)
+    public static ConsumerReply? ReplyTo(
+        IStoreReader store, WatchedMember watched, in MemberClaim who, int? sessionTimeout = null)
     {
         if (Find(store, watched, who) is not ({ IsConsumerProtocol: true } group, var facts)) { return null; }
         ConsumerSubscription subscription = GroupQueries.SubscriptionOf(store, group.Number, watched.Number);
@@ -23,7 +24,8 @@ public static class IdleRequests
         bool isSteady = !subscription.IsClassic && progress is { IsAway: false, Revoking.IsEmpty: true, RespondBy: 0 }
             && progress.HasReached(who.Generation) && progress.Confirmed == who.Generation
             && progress.TopicsHash == TargetAssignment.HashIn(store, subscription)
-            && facts.SessionTimeout == GroupSettings.NumberOf(store, watched.Group, BrokerSettings.ConsumerSession);
+            && facts.SessionTimeout
+                == (sessionTimeout ?? GroupSettings.NumberOf(store, watched.Group, BrokerSettings.ConsumerSession));
         return isSteady ? ConsumerHeartbeat.ReplyTo(store, watched.Group, facts, subscription, progress) : null;
     }
 

@@ -61,7 +61,7 @@ internal sealed class RedisPartPlanner : IShardPlanner
         var parts = new OrderedDictionary<ShardId, (RedisPart Part, int Slot, List<int> If, List<int> Then)>();
         foreach ((int i, JsonElement one) in request.Conditions.Index())
         {
-            Add(ConditionOf(one, isStrict), one.GetProperty("read"), i);
+            Add(ConditionOf(one, isStrict, request.Level), one.GetProperty("read"), i);
         }
 
         foreach ((int i, JsonElement one) in request.Operations.Index()) { Add(operations[i], one, i); }
@@ -178,13 +178,30 @@ internal sealed class RedisPartPlanner : IShardPlanner
 
     private static string Latin1(string text) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
 
-    private static PartStep.Expected ConditionOf(JsonElement condition, bool isStrict) =>
-        condition.ValueKind == JsonValueKind.Object && condition.GetPropertyCount() == 2
-        && condition.TryGetProperty("read", out JsonElement read)
-        && condition.TryGetProperty("equals", out JsonElement expected)
-            ? new(0, WordsOf(read), JsonReply.Read(expected, isStrict))
-            : throw new PartRefusedException(
-                """A condition on a Redis keyspace has the form {"read":["GET","key"],"equals":"value"}.""");
+    private static PartStep.Expected ConditionOf(JsonElement condition, bool isStrict, int level)
+    {
+        if (condition.ValueKind == JsonValueKind.Object && condition.GetPropertyCount() == 2
+            && condition.TryGetProperty("read", out JsonElement read))
+        {
+            if (condition.TryGetProperty("equals", out JsonElement expected))
+            {
+                return new(0, WordsOf(read), JsonReply.Read(expected, isStrict));
+            }
+
+            if (condition.TryGetProperty("sha256", out JsonElement hash) && hash.ValueKind == JsonValueKind.String
+                && hash.GetString() is { Length: 64 } digits && digits.All(char.IsAsciiHexDigit))
+            {
+                return level >= FeatureLevel.SixthRelease
+                    ? new(0, WordsOf(read), Convert.FromHexString(digits)) { IsHash = true }
+                    : throw new PartRefusedException(
+                        "Not all members have confirmed that they support \"sha256\".", TransactionStatus.Unavailable);
+            }
+        }
+
+        throw new PartRefusedException(
+            """A condition on a Redis keyspace has the form {"read":["GET","key"],"equals":"value"}. For a long """
+            + """string, it can have "sha256" with 64 hexadecimal digits in place of "equals".""");
+    }
 
     private static Arguments WordsOf(JsonElement command)
     {

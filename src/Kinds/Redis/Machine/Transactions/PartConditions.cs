@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Security.Cryptography;
 using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
@@ -23,11 +24,17 @@ internal static class PartConditions
             case PartStep.Expected expected:
                 var reply = new ByteWriter();
                 runner.Run(expected.Words, new ReplyWriter(reply));
-                return Normalize(reply.Written, isStrict).SequenceEqual(expected.Reply.Span);
+                return expected.IsHash
+                    ? HasHash(reply.Written, expected.Reply.Span)
+                    : Normalize(reply.Written, isStrict).SequenceEqual(expected.Reply.Span);
             default:
                 throw Invariant.Unreachable(condition);
         }
     }
+
+    private static bool HasHash(ReadOnlySpan<byte> reply, ReadOnlySpan<byte> hash) =>
+        reply is [(byte)'$', not (byte)'-', ..]
+        && SHA256.HashData(reply[(reply.IndexOf("\r\n"u8) + 2)..^2]).AsSpan().SequenceEqual(hash);
 
     // JSON has one kind of string and one null. In a strict part, a number stands for its own text.
     private static ReadOnlySpan<byte> Normalize(ReadOnlySpan<byte> reply, bool isStrict)

@@ -14,6 +14,7 @@ public abstract record PartStep(int Database)
         Watched = 3,
         Unchanged = 4,
         Replace = 5,
+        ExpectedHash = 6,
     }
 
     /// <summary>True if it decides whether the transaction commits, and changes nothing.</summary>
@@ -26,8 +27,8 @@ public abstract record PartStep(int Database)
         PartStep? step = kind switch
         {
             Kind.Command when words.TryRead(bytes, ref reader) => new Command(database, words),
-            Kind.Expected when words.TryRead(bytes, ref reader) =>
-                new Expected(database, words, reader.Bytes().ToArray()),
+            Kind.Expected or Kind.ExpectedHash when words.TryRead(bytes, ref reader) =>
+                new Expected(database, words, reader.Bytes().ToArray()) { IsHash = kind == Kind.ExpectedHash },
             Kind.Watched => new Watched(database, reader.Bytes().ToArray(), reader.VarUInt()),
             Kind.Unchanged => new Unchanged(database, reader.Bytes().ToArray(), reader.U64()),
             Kind.Replace =>
@@ -76,12 +77,18 @@ public abstract record PartStep(int Database)
     /// </param>
     public sealed record Expected(int Database, Arguments Words, ReadOnlyMemory<byte> Reply) : Command(Database, Words)
     {
+        /// <summary>
+        /// True if the reply must be a string whose SHA-256 is <see cref="Reply"/>. It needs
+        /// <see cref="FeatureLevel.SixthRelease"/>.
+        /// </summary>
+        public bool IsHash { get; init; }
+
         /// <inheritdoc/>
         public override bool IsCondition => true;
 
         private protected override void WriteRest(ByteWriter to)
         {
-            to.U8((byte)Kind.Expected);
+            to.U8((byte)(IsHash ? Kind.ExpectedHash : Kind.Expected));
             Words.Write(to);
             to.Bytes(Reply.Span);
         }
