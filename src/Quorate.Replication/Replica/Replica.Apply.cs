@@ -154,12 +154,6 @@ internal sealed partial class Replica
     /// <summary>Asks for a flush once the entries that are being applied are published.</summary>
     public void FlushAfterSlice() => _isFlushWanted = true;
 
-    /// <summary>Flushes if that frees much of the log. The memtable of a shard at rest would never fill.</summary>
-    public void FlushLongLog()
-    {
-        if (_log.IsWorthFlush(_engine.Flushed.Index)) { RequestFlush(); }
-    }
-
     // Commands that write little, such as messages, never fill a memtable. Only a flush lets the log drop them.
     private void FlushForLog()
     {

@@ -11,13 +11,8 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed partial class Replica
 {
-    private bool _hasLastingDamage;
-
     /// <summary>What was found in its files; null if nothing was, or they are not in use any more.</summary>
     public CorruptFileException? Damage { get; private set; }
-
-    /// <summary>True if the files in use are known to be corrupt.</summary>
-    public bool IsDamaged => Damage is not null || _hasLastingDamage;
 
     /// <summary>True if its state is wrong, or cannot be carried on. Nobody reads it, and it applies nothing; log and vote go on.</summary>
     public bool IsHalted { get; private set; }
@@ -69,12 +64,8 @@ internal sealed partial class Replica
         _check.EndHash();
     }
 
-    /// <summary>Its files are damaged, and its member has no peer that could repair them.</summary>
-    public void NoteLastingDamage()
-    {
-        _hasLastingDamage = true;
-        _loop.NoteStatus(this);
-    }
+    /// <inheritdoc cref="ReplicaReports.NoteLastingDamage"/>
+    public void NoteLastingDamage() => _reports.NoteLastingDamage();
 
     /// <summary>Takes the place of a replica in the same run of the node: what that one asked is not mistaken for ours.</summary>
     public void Replace(Replica damaged)
@@ -96,7 +87,7 @@ internal sealed partial class Replica
     }
 
     // The files that hold it are not in use any more.
-    private void ForgetDamage() => (Damage, IsHalted, _hasLastingDamage) = (null, false, false);
+    private void ForgetDamage() => (Damage, IsHalted, _reports.HasLastingDamage) = (null, false, false);
 
     private void TickRepair()
     {

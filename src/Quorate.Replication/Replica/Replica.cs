@@ -127,7 +127,7 @@ internal sealed partial class Replica
         _log = new(loop, _raft);
         _reports = new(loop, this, _raft, _machine, _check);
         _throttle = new(this);
-        _upkeep = new(loop, this, _machine);
+        _upkeep = new(loop, this, _machine, _log);
         _cleanup = new(loop, this, _machine.Cleanups);
         _proposals = new(loop, this, _raft, _applied);
         _queue = new(loop, this, _raft, _machine, _proposals, new(_applied), _throttle, _clock, _log.Payloads);

@@ -20,9 +20,21 @@ internal sealed class ReplicaReports(
     public bool HasNews => _reported != (raft.Term, raft.Leader, raft.Role)
         || _progress != (raft.LastIndex, raft.DurableIndex, raft.Commit);
 
+    /// <summary>True if the files in use are damaged, and no peer could repair them.</summary>
+    public bool HasLastingDamage { get; set; }
+
+    private bool IsDamaged => replica.Damage is not null || HasLastingDamage;
+
     // Doors refuse some requests at once if there is no leader. During a transfer, those requests must wait instead.
     private ReplicaId Leader =>
         loop.Config.Placement is { Limits.SpreadsLeaders: true } ? raft.ExpectedLeader : raft.Leader;
+
+    /// <summary>Reports damage in a member that has no peer that could repair it.</summary>
+    public void NoteLastingDamage()
+    {
+        HasLastingDamage = true;
+        loop.NoteStatus(replica);
+    }
 
     /// <summary>
     /// The replica's state. It is the same object until something changes, because a node asks often.
@@ -34,7 +46,7 @@ internal sealed class ReplicaReports(
             raft.Role, raft.Term, raft.Vote, Leader, raft.Commit, raft.LogBytes, engine.Applied.Index,
             raft.Membership, engine.DiskBytes + engine.UnflushedBytes, engine.HeldBytes, _leaderChanges, places,
             replica.Pressure, engine.MergedBytes, check.Counts, replica.ScrubbedBytes, replica.ScrubDamage,
-            replica.IsDamaged);
+            IsDamaged);
         if (LastStatus is { } known && key == _statusKey) { return known; }
         _statusKey = key;
         return LastStatus = MakeStatus(engine, standbys);
@@ -94,7 +106,7 @@ internal sealed class ReplicaReports(
             Checks = check.Counts,
             ScrubbedBytes = replica.ScrubbedBytes,
             ScrubDamage = replica.ScrubDamage,
-            IsDamaged = replica.IsDamaged,
+            IsDamaged = IsDamaged,
             Operations = machine.Operations,
             Transactions = replica.Transactions,
             Revision = replica.IsBlank ? 0 : replica.Revision,

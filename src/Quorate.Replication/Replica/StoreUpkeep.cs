@@ -7,7 +7,7 @@ namespace Quorate.Replication;
 /// Gives a replica's engine its turns for work that no write causes: it learns the dead runs that readers have found,
 /// and returns the space of deleted rows and of the log. It wakes no replica.
 /// </summary>
-internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine machine)
+internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine machine, LogRetention log)
 {
     private const int ShortagePart = 5;
     private const long RestingBytes = 64 * 1024; // Of entries between two looks: a shard with fewer is at rest.
@@ -31,7 +31,10 @@ internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine
         engine.LearnDeadRuns();
         if (!IsDueWithin(0)) { return false; }
         engine.LookForGarbage(hasForgotten: machine.Forgotten != _forgotten, IsShortOfSpace);
-        if (replica.AppliedBytes - _appliedBytes < RestingBytes) { replica.FlushLongLog(); }
+
+        // The memtable of a shard at rest never fills, and only a flush frees the log.
+        bool isAtRest = replica.AppliedBytes - _appliedBytes < RestingBytes;
+        if (isAtRest && log.IsWorthFlush(engine.Flushed.Index)) { replica.RequestFlush(); }
         (_lookedTick, _forgotten, _appliedBytes) = (loop.Age, machine.Forgotten, replica.AppliedBytes);
         return true; // This also deletes the files that readers have released meanwhile.
     }
