@@ -88,9 +88,9 @@ internal static class AuditedRpcs
     // A text that is not listed may be a secret.
     private static readonly FrozenSet<string> ShownTexts =
     [
-        "attempt", "bucket", "command", "decision", "exact_name", "key", "keyspace", "keyspaces", "kind", "label",
-        "location", "max_memory_policy", "mode", "name", "peerURLs", "prefix", "range_end", "region", "regions",
-        "right", "rights", "role", "user",
+        "attempt", "bucket", "client_urls", "command", "decision", "ends", "exact_name", "key", "keyspace", "keyspaces",
+        "kind", "label", "location", "max_memory_policy", "mode", "name", "peerURLs", "peer_urls", "prefix",
+        "range_end", "region", "regions", "right", "rights", "role", "user",
     ];
 
     /// <summary>Returns the name of the event for a request.</summary>

@@ -262,6 +262,7 @@ public sealed class AuditLogTests
         string[] hidden =
         [
             "chunk", "current_password", "data", "hashedPassword", "keyspace_token", "password", "payload", "question",
+            "seed_steps",
         ];
         Assert.Equal(
             hidden,
