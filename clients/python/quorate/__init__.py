@@ -1,12 +1,15 @@
 """Transactions across the keyspaces of a Quorate cluster, and exactly-once consumers. Start with `Client`."""
 
-from ._client import Client
-from ._dynamodb import DynamoDbPart, Item
+from ._client import AsyncClient, Client
+from ._dynamodb import AsyncDynamoDbPart, DynamoDbPart, Item
 from ._errors import (
     AbortedError,
     CertificateError,
+    ConcurrentUseError,
     ConditionFailedError,
     ConflictError,
+    EndpointError,
+    NestedTransactionError,
     OutcomeUnknownError,
     QuorateError,
     ReadAfterWriteError,
@@ -14,26 +17,35 @@ from ._errors import (
     TooManyDeadLettersError,
     UnavailableError,
 )
-from ._etcd import EtcdPart
-from ._kafka import KafkaPart, RecordPosition
+from ._etcd import AsyncEtcdPart, EtcdPart
+from ._kafka import AsyncKafkaPart, KafkaPart, RecordPosition
 from ._messages import Message, QueueMessage, TopicRecord
-from ._part import Pending
+from ._pending import Pending
 from ._queues import QueuePart
-from ._redis import RedisPart, Reply
-from ._transaction import Transaction
+from ._redis import AsyncRedisPart, RedisPart, Reply
+from ._transaction import AsyncTransaction, Transaction
 from ._values import Value
 
 __all__ = [
     "AbortedError",
+    "AsyncClient",
+    "AsyncDynamoDbPart",
+    "AsyncEtcdPart",
+    "AsyncKafkaPart",
+    "AsyncRedisPart",
+    "AsyncTransaction",
     "CertificateError",
     "Client",
+    "ConcurrentUseError",
     "ConditionFailedError",
     "ConflictError",
     "DynamoDbPart",
+    "EndpointError",
     "EtcdPart",
     "Item",
     "KafkaPart",
     "Message",
+    "NestedTransactionError",
     "OutcomeUnknownError",
     "Pending",
     "QueueMessage",

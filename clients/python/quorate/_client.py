@@ -1,21 +1,25 @@
+import asyncio
 import base64
 import os
 import ssl
 import threading
-from collections.abc import Callable, Sequence
-from typing import TypeVar
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Any, TypeVar, overload
 
-from ._consumer import Consumer
-from ._messages import QueueMessage, TopicRecord, queue_message_of, record_of
-from ._transaction import Transaction, run_transaction
+from ._consumer import Consumer, Options
+from ._io import AsyncIo, BlockingIo, Io, finish
+from ._messages import QueueMessage, TopicRecord
+from ._run import check_not_nested
+from ._sources import Queue, Source, Topic
+from ._transaction import AsyncTransaction, BaseTransaction, Transaction, run_transaction
 from ._transport import Transport
-from ._values import without_none
 
 T = TypeVar("T")
 
 
-class Client:
-    """A client of one cluster. It keeps its connections open, and threads can share it."""
+class _BaseClient:
+    _IO: Io
+    _TRANSACTION: type[BaseTransaction]
 
     def __init__(
         self,
@@ -54,7 +58,24 @@ class Client:
             tls = ssl.create_default_context(cafile=ca_file)
             if cert_file is not None:
                 tls.load_cert_chain(cert_file, key_file)
-        self._transport = Transport(endpoints, authorization, tls, timeout)
+        self._transport = Transport(self._IO, endpoints, authorization, tls, timeout)
+
+    async def _transact(self, callback: Callable[[Any], Any], traceparent: str | None, independent: bool) -> Any:
+        check_not_nested(independent)
+        return await run_transaction(self._transport, self._TRANSACTION, callback, traceparent)
+
+    async def _consume(
+        self, source: Source, handler: Callable[[Any, Any], object], options: Options, independent: bool
+    ) -> None:
+        check_not_nested(independent)
+        await Consumer(self._transport, self._TRANSACTION, source, handler, options).run()
+
+
+class Client(_BaseClient):
+    """A client of one cluster. It keeps its connections open. Threads and forked processes can share it."""
+
+    _IO = BlockingIo()
+    _TRANSACTION = Transaction
 
     def __enter__(self) -> "Client":
         return self
@@ -66,13 +87,17 @@ class Client:
         """Closes the idle connections."""
         self._transport.close()
 
-    def transaction(self, callback: Callable[[Transaction], T], *, traceparent: str | None = None) -> T:
+    def transaction(
+        self, callback: Callable[[Transaction], T], *, traceparent: str | None = None, independent: bool = False
+    ) -> T:
         """Runs the callback, commits all its writes or none, and returns its result.
 
         The callback runs again if another client changes what it has read, so it must have no other effects.
         `traceparent` is a W3C trace context, which continues into the transaction's records and messages.
+        Inside another callback, the call raises unless it is `independent`. It then commits by itself, in each run.
         """
-        return run_transaction(self._transport, callback, traceparent)
+        result: T = finish(self._transact(callback, traceparent, independent))
+        return result
 
     def consume_topic(
         self,
@@ -84,15 +109,36 @@ class Client:
         stop: threading.Event | None = None,
         max_attempts: int = 5,
         max_consecutive_dead_letters: int = 10,
+        independent: bool = False,
     ) -> None:
         """Applies each record exactly once, until `stop` is set. The consumers of a group share the partitions.
 
         The handler's writes and the record's offset commit together. A record that fails `max_attempts` times moves to
         the dead letters. The call raises after `max_consecutive_dead_letters` such records in a row, or if a login, a
-        right, the topic or a keyspace is missing.
+        right, a keyspace, a topic, a table or a queue is missing.
         """
-        source = {"keyspace": keyspace, "topic": topic, "group": group, "max": 100}
-        Consumer(self._transport, source, record_of, handler, stop, max_attempts, max_consecutive_dead_letters).run()
+        options = Options(stop, 1, max_attempts, max_consecutive_dead_letters)
+        finish(self._consume(Topic(keyspace, topic, group), _singly(handler), options, independent))
+
+    def consume_topic_batch(
+        self,
+        topic: str,
+        handler: Callable[[list[TopicRecord], Transaction], object],
+        *,
+        group: str,
+        keyspace: str = "kafka",
+        max_batch_size: int = 100,
+        stop: threading.Event | None = None,
+        max_attempts: int = 5,
+        max_consecutive_dead_letters: int = 10,
+        independent: bool = False,
+    ) -> None:
+        """Works as `consume_topic`, but applies up to `max_batch_size` records in one transaction.
+
+        A batch that fails or exceeds a limit is halved. Only a record that fails alone moves to the dead letters.
+        """
+        options = Options(stop, max_batch_size, max_attempts, max_consecutive_dead_letters)
+        finish(self._consume(Topic(keyspace, topic, group), handler, options, independent))
 
     def consume_queue(
         self,
@@ -105,13 +151,146 @@ class Client:
         stop: threading.Event | None = None,
         max_attempts: int = 5,
         max_consecutive_dead_letters: int = 10,
+        independent: bool = False,
     ) -> None:
         """Applies each message exactly once, as `consume_topic` does for records.
 
         A message that is not applied within `visibility_seconds` is delivered again. The default is the queue's own
         visibility timeout, or 30. The consumer extends this time if the handler turns out to need more.
         """
-        source = without_none(keyspace=keyspace, queue=queue, vhost=vhost, visibilitySeconds=visibility_seconds, max=1)
-        Consumer(
-            self._transport, source, queue_message_of, handler, stop, max_attempts, max_consecutive_dead_letters
-        ).run()
+        options = Options(stop, 1, max_attempts, max_consecutive_dead_letters)
+        finish(self._consume(Queue(keyspace, queue, vhost, visibility_seconds), _singly(handler), options, independent))
+
+    def consume_queue_batch(
+        self,
+        queue: str,
+        handler: Callable[[list[QueueMessage], Transaction], object],
+        *,
+        keyspace: str = "amqp",
+        vhost: str | None = None,
+        visibility_seconds: int | None = None,
+        max_batch_size: int = 100,
+        stop: threading.Event | None = None,
+        max_attempts: int = 5,
+        max_consecutive_dead_letters: int = 10,
+        independent: bool = False,
+    ) -> None:
+        """Works as `consume_queue`, but applies up to `max_batch_size` messages in one transaction.
+
+        A batch that fails or exceeds a limit is halved. Each acknowledgement counts toward the limit of operations.
+        """
+        options = Options(stop, max_batch_size, max_attempts, max_consecutive_dead_letters)
+        finish(self._consume(Queue(keyspace, queue, vhost, visibility_seconds), handler, options, independent))
+
+
+class AsyncClient(_BaseClient):
+    """A `Client` for asyncio. Its callbacks and handlers can be async functions, and tasks can share it."""
+
+    _IO = AsyncIo()
+    _TRANSACTION = AsyncTransaction
+
+    async def __aenter__(self) -> "AsyncClient":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """Closes the idle connections of the running event loop."""
+        self._transport.close()
+        await asyncio.sleep(0)  # The loop closes the sockets in its next iteration.
+
+    @overload
+    async def transaction(
+        self,
+        callback: Callable[[AsyncTransaction], Awaitable[T]],
+        *,
+        traceparent: str | None = None,
+        independent: bool = False,
+    ) -> T: ...
+
+    @overload
+    async def transaction(
+        self, callback: Callable[[AsyncTransaction], T], *, traceparent: str | None = None, independent: bool = False
+    ) -> T: ...
+
+    async def transaction(
+        self, callback: Callable[[AsyncTransaction], Any], *, traceparent: str | None = None, independent: bool = False
+    ) -> Any:
+        """Works as `Client.transaction`.
+
+        A cancellation after the commit was sent raises `OutcomeUnknownError`, whose cause is the `CancelledError`.
+        """
+        return await self._transact(callback, traceparent, independent)
+
+    async def consume_topic(
+        self,
+        topic: str,
+        handler: Callable[[TopicRecord, AsyncTransaction], object],
+        *,
+        group: str,
+        keyspace: str = "kafka",
+        stop: asyncio.Event | threading.Event | None = None,
+        max_attempts: int = 5,
+        max_consecutive_dead_letters: int = 10,
+        independent: bool = False,
+    ) -> None:
+        """Works as `Client.consume_topic`. A cancellation also ends it."""
+        options = Options(stop, 1, max_attempts, max_consecutive_dead_letters)
+        await self._consume(Topic(keyspace, topic, group), _singly(handler), options, independent)
+
+    async def consume_topic_batch(
+        self,
+        topic: str,
+        handler: Callable[[list[TopicRecord], AsyncTransaction], object],
+        *,
+        group: str,
+        keyspace: str = "kafka",
+        max_batch_size: int = 100,
+        stop: asyncio.Event | threading.Event | None = None,
+        max_attempts: int = 5,
+        max_consecutive_dead_letters: int = 10,
+        independent: bool = False,
+    ) -> None:
+        """Works as `Client.consume_topic_batch`. A cancellation also ends it."""
+        options = Options(stop, max_batch_size, max_attempts, max_consecutive_dead_letters)
+        await self._consume(Topic(keyspace, topic, group), handler, options, independent)
+
+    async def consume_queue(
+        self,
+        queue: str,
+        handler: Callable[[QueueMessage, AsyncTransaction], object],
+        *,
+        keyspace: str = "amqp",
+        vhost: str | None = None,
+        visibility_seconds: int | None = None,
+        stop: asyncio.Event | threading.Event | None = None,
+        max_attempts: int = 5,
+        max_consecutive_dead_letters: int = 10,
+        independent: bool = False,
+    ) -> None:
+        """Works as `Client.consume_queue`. A cancellation also ends it."""
+        options = Options(stop, 1, max_attempts, max_consecutive_dead_letters)
+        await self._consume(Queue(keyspace, queue, vhost, visibility_seconds), _singly(handler), options, independent)
+
+    async def consume_queue_batch(
+        self,
+        queue: str,
+        handler: Callable[[list[QueueMessage], AsyncTransaction], object],
+        *,
+        keyspace: str = "amqp",
+        vhost: str | None = None,
+        visibility_seconds: int | None = None,
+        max_batch_size: int = 100,
+        stop: asyncio.Event | threading.Event | None = None,
+        max_attempts: int = 5,
+        max_consecutive_dead_letters: int = 10,
+        independent: bool = False,
+    ) -> None:
+        """Works as `Client.consume_queue_batch`. A cancellation also ends it."""
+        options = Options(stop, max_batch_size, max_attempts, max_consecutive_dead_letters)
+        await self._consume(Queue(keyspace, queue, vhost, visibility_seconds), handler, options, independent)
+
+
+def _singly(handler: Callable[[Any, Any], object]) -> Callable[[Any, Any], object]:
+    return lambda batch, transaction: handler(batch[0], transaction)

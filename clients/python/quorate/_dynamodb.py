@@ -1,32 +1,36 @@
 import base64
+import contextlib
+import re
 from collections.abc import Callable, Mapping, Sequence
 from decimal import Decimal, InvalidOperation
 from typing import Any, TypeAlias
 
 from ._errors import ReadAfterWriteError
-from ._part import Draft, Operation, Part
+from ._part import Draft, Operation, Part, awaitable, blocking
+from ._pieces import Mode
 from ._values import Json, without_none
 
 Item: TypeAlias = Mapping[str, Mapping[str, Any]]
 """Attributes as boto3's low-level client has them, such as `{"id": {"S": "17"}, "photo": {"B": b"..."}}`."""
 
+PLACEHOLDER = re.compile(r"[#:]\w+")
 
-class DynamoDbPart(Part):
-    """The part of a DynamoDB keyspace. It changes an item once, but a put or delete can replace one that was read."""
 
+class _DynamoDb(Part):
     def __init__(self, draft: Draft) -> None:
         super().__init__(draft)
         self._key_names: dict[str, list[str]] = {}
 
-    def get(self, table: str, key: Item, attributes: Sequence[str] | None = None) -> dict[str, dict[str, Any]] | None:
+    def _get(self, table: str, key: Item, attributes: Sequence[str] | None = None) -> dict[str, dict[str, Any]] | None:
         """Returns the item, or None if it does not exist.
 
         With `attributes`, it returns only those, and a change of the others causes no conflict. Write such a part back
-        with `update`, because `put` would remove the other attributes.
+        with `update`, because `put` would remove the other attributes. The names are no paths.
         """
         if isinstance(attributes, str) or not key:
             raise ValueError("Pass the item's primary key, and a list with the names of the attributes to read.")
         target = {"TableName": table, "Key": _encode(key)}
+        self._touch("read", table, target["Key"])
         written = self._find_write(table, target["Key"], list(key))
         if written is None:
             item = self._draft.read(["get", target], lambda found: _unchanged(target, attributes, found))
@@ -42,20 +46,71 @@ class DynamoDbPart(Part):
         self._key_names[table] = list(key)
         if item is None:
             return None
+        for name in attributes or ():
+            if name not in item and (outer := re.split(r"[.\[]", name)[0]) in item:
+                raise ValueError(f"A transaction cannot read the path {name}. Read the whole attribute {outer}.")
         return _map({name: item[name] for name in item if attributes is None or name in attributes}, _from_base64)
 
-    def put(self, table: str, item: Item) -> None:
-        """Creates an item, or replaces it with all its attributes."""
-        self._replace("put", table, "Item", _encode(item))
+    def put(
+        self,
+        table: str,
+        item: Item,
+        *,
+        condition: str | None = None,
+        values: Item | None = None,
+        names: Mapping[str, str] | None = None,
+        key: Item | None = None,
+    ) -> None:
+        """Creates an item, or replaces it with all its attributes.
 
-    def delete(self, table: str, key: Item) -> None:
-        self._replace("delete", table, "Key", _encode(key))
+        A false `condition` fails the transaction. A condition needs the item's primary `key`, unless the transaction
+        has read from the table.
+        """
+        attributes = _encode(item)
+        if key is not None and not _matches(attributes, _encode(key), list(key)):
+            raise ValueError("The key differs from the item's own attributes.")
+        with self._draft.run.use():
+            if key is None and table in self._key_names:
+                key = {name: item[name] for name in self._key_names[table] if name in item}
+            self._guard(table, key, condition, values, names)
+            self._replace("put", table, "Item", attributes)
+
+    def delete(
+        self,
+        table: str,
+        key: Item,
+        *,
+        condition: str | None = None,
+        values: Item | None = None,
+        names: Mapping[str, str] | None = None,
+    ) -> None:
+        """Deletes an item. A false `condition` fails the transaction."""
+        with self._draft.run.use():
+            self._guard(table, key, condition, values, names)
+            self._replace("delete", table, "Key", _encode(key))
 
     def update(
-        self, table: str, key: Item, expression: str, values: Item | None = None, names: Mapping[str, str] | None = None
+        self,
+        table: str,
+        key: Item,
+        expression: str,
+        values: Item | None = None,
+        names: Mapping[str, str] | None = None,
+        *,
+        condition: str | None = None,
     ) -> None:
-        """Updates or creates an item, with an expression such as `SET stock = stock - :sold`."""
-        self._draft.write(["update", _request(table, key, "UpdateExpression", expression, values, names)])
+        """Updates or creates an item, with an expression such as `SET stock = stock - :sold`.
+
+        A false `condition` fails the transaction. Both expressions share the `values` and `names`.
+        """
+        # The server refuses a placeholder that its expression does not use.
+        in_condition = set(PLACEHOLDER.findall(condition or ""))
+        in_update = {*(values or ()), *(names or ())} - (in_condition - set(PLACEHOLDER.findall(expression)))
+        update = _request(table, key, "UpdateExpression", expression, _only(values, in_update), _only(names, in_update))
+        with self._draft.run.use():
+            self._guard(table, key, condition, _only(values, in_condition), _only(names, in_condition))
+            self._draft.write(["update", update])
+            self._touch("append", table, update["Key"])
 
     def require(
         self, table: str, key: Item, expression: str, values: Item | None = None, names: Mapping[str, str] | None = None
@@ -63,29 +118,74 @@ class DynamoDbPart(Part):
         """Requires that an expression such as `stock >= :sold` holds before the transaction."""
         self._draft.require(_request(table, key, "ConditionExpression", expression, values, names))
 
+    def _guard(
+        self, table: str, key: Item | None, condition: str | None, values: Item | None, names: Mapping[str, str] | None
+    ) -> None:
+        """Requires the condition of a write."""
+        if condition is None:
+            if values or names:
+                raise ValueError("The values and names of a put or delete need a condition that uses them.")
+            return
+        if not key:
+            raise ValueError('A condition needs the primary key of its item. Pass key={"id": item["id"]} or the like.')
+        if self._find_write(table, _encode(key), list(key)) is not None:
+            raise ReadAfterWriteError(
+                f"The condition cannot see an earlier write of this transaction to its item in the table {table}. "
+                "Put the condition on the first write."
+            )
+        self.require(table, key, condition, values, names)
+        self._key_names[table] = list(key)
+
     def _replace(self, action: str, table: str, field: str, attributes: Json) -> None:
-        earlier = self._find_write(table, attributes, self._key_names[table]) if table in self._key_names else None
+        key_names = self._key_names.get(table)
+        earlier = self._find_write(table, attributes, key_names) if key_names else None
         if earlier is not None and earlier.json[0] == "update":
             earlier = None
         self._draft.write([action, {"TableName": table, field: attributes}], replaces=earlier)
+        self._touch("replace", table, {name: attributes.get(name) for name in key_names} if key_names else attributes)
 
     def _find_write(self, table: str, attributes: Json, key_names: list[str]) -> Operation | None:
         for operation in reversed(self._draft.operations):
             request = operation.json[1]
             other = request.get("Item", request.get("Key"))
-            is_table = request["TableName"].split("/")[-1] == table.split("/")[-1]  # An ARN ends with the name.
-            if is_table and all(_same(attributes.get(n), other.get(n)) for n in key_names):
+            if _name_of(request["TableName"]) == _name_of(table) and _matches(attributes, other, key_names):
                 return operation
         return None
 
+    def _touch(self, mode: Mode, table: str, attributes: Json) -> None:
+        self._draft.touch(mode, _name_of(table), {name: _comparable(value) for name, value in attributes.items()})
 
-def _same(left: Json, right: Json) -> bool:
-    if left and right and "N" in left and "N" in right:
-        try:
-            return Decimal(left["N"]) == Decimal(right["N"])
-        except InvalidOperation:
-            return False
-    return left is not None and bool(left == right)
+
+class DynamoDbPart(_DynamoDb):
+    """The part of a DynamoDB keyspace. It changes an item once, but a put or delete can replace one that was read."""
+
+    get = blocking(_DynamoDb._get)
+
+
+class AsyncDynamoDbPart(_DynamoDb):
+    """A `DynamoDbPart` whose reads are awaited."""
+
+    get = awaitable(_DynamoDb._get)
+
+
+def _name_of(table: str) -> str:
+    return table.split("/")[-1]  # An ARN ends with the name.
+
+
+def _matches(left: Json, right: Json, names: list[str]) -> bool:
+    return all(name in left and _comparable(left[name]) == _comparable(right.get(name)) for name in names)
+
+
+def _comparable(value: Json) -> object:
+    """Makes all spellings of a number equal."""
+    with contextlib.suppress(InvalidOperation):
+        if value and "N" in value and (number := Decimal(value["N"])).is_finite():
+            return number
+    return value
+
+
+def _only(placeholders: Mapping[str, Any] | None, wanted: set[str]) -> dict[str, Any]:
+    return {name: value for name, value in (placeholders or {}).items() if name in wanted}
 
 
 def _unchanged(target: Json, attributes: Sequence[str] | None, item: Json) -> Json:

@@ -18,6 +18,18 @@ class CertificateError(QuorateError):
     """The client trusts the certificate of no endpoint."""
 
 
+class EndpointError(QuorateError):
+    """No endpoint speaks HTTP. The port may be that of another protocol."""
+
+
+class ConcurrentUseError(QuorateError):
+    """Threads or tasks of one callback used a key in a way that no serial order of them explains."""
+
+
+class NestedTransactionError(QuorateError):
+    """A callback or a handler started another transaction or a consumer without `independent=True`."""
+
+
 class ConditionFailedError(QuorateError):
     """A condition that the callback required was false, or a receipt that it acknowledged was stale."""
 
@@ -39,12 +51,24 @@ class TooManyDeadLettersError(QuorateError):
 
 
 class RefusedError(QuorateError):
-    """The server refused the request. `status` is the HTTP status, and `code` is a name such as `invalid`."""
+    """The server refused the request. `status` is the HTTP status, and `code` is a name such as `invalid`.
 
-    def __init__(self, status: int, code: str, message: str) -> None:
+    `missing` is `table`, `topic`, `queue` or `exchange` if the request named one that does not exist.
+    """
+
+    def __init__(self, status: int, code: str, message: str, missing: str | None = None) -> None:
         super().__init__(status, code, message)
         self.status = status
         self.code = code
+        self.missing = missing
 
     def __str__(self) -> str:
         return str(self.args[2])
+
+
+class CallbackTypeError(TypeError):
+    """The callback returned before it had done its work."""
+
+
+class StaleMessageError(Exception):
+    """The message that a consumer wanted to acknowledge has been applied or delivered again."""

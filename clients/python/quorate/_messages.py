@@ -50,6 +50,11 @@ class QueueMessage(Message):
     message_id: str | None
     group: str | None
     deliveries: int
+    reply_to: str | None = None
+    correlation_id: str | None = None
+    content_type: str | None = None
+    content_encoding: str | None = None
+    type: str | None = None
 
 
 def record_of(one: Json) -> TopicRecord:
@@ -57,7 +62,18 @@ def record_of(one: Json) -> TopicRecord:
 
 
 def queue_message_of(one: Json) -> QueueMessage:
-    return QueueMessage(*_contents(one), one["queue"], one.get("messageId"), one.get("group"), one["deliveries"])
+    return QueueMessage(
+        *_contents(one),
+        one["queue"],
+        one.get("messageId"),
+        one.get("group"),
+        one["deliveries"],
+        reply_to=one.get("replyTo"),
+        correlation_id=one.get("correlationId"),
+        content_type=one.get("contentType"),
+        content_encoding=one.get("contentEncoding"),
+        type=one.get("type"),
+    )
 
 
 def _contents(one: Json) -> tuple[bytes | None, bytes | None, dict[str, bytes]]:

@@ -1,13 +1,17 @@
+import functools
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine, Hashable, Mapping
 from dataclasses import dataclass, field
-from typing import Generic, Literal, TypeVar
+from typing import Any, Concatenate, Literal, ParamSpec, TypeVar
 
-from ._errors import QuorateError, UnavailableError
-from ._transport import Transport
-from ._values import Json
+from ._errors import UnavailableError
+from ._pieces import Access, Mode
+from ._run import NotLoadedError, Run
+from ._values import Json, snapshot
 
 T = TypeVar("T")
+P = TypeVar("P", bound="Part")
+Arguments = ParamSpec("Arguments")
 Origin = Literal["read", "callback", "consumer"]
 
 
@@ -15,54 +19,10 @@ Origin = Literal["read", "callback", "consumer"]
 class Operation:
     json: Json
     origin: Origin = "callback"
+    is_collecting: bool = True
+    """True until the callback has ended."""
     has_result: bool = False
     result: Json = None
-
-
-class Pending(Generic[T]):
-    """The result of a write. It is available after the transaction has committed."""
-
-    def __init__(self, operation: Operation, convert: Callable[[Json], T]) -> None:
-        self._operation, self._convert = operation, convert
-
-    def __bool__(self) -> bool:
-        raise TypeError("A write has no result inside its transaction. Read the key, or use .value after the commit.")
-
-    def __str__(self) -> str:
-        return str(self.value)
-
-    @property
-    def has_value(self) -> bool:
-        """True after the commit, unless the server omitted the results because they were too large."""
-        return self._operation.has_result
-
-    @property
-    def value(self) -> T:
-        if not self.has_value:
-            raise QuorateError("The transaction has not committed, or the server omitted its results.")
-        return self._convert(self._operation.result)
-
-
-@dataclass
-class Run:
-    """What the parts of one run of a callback share."""
-
-    transport: Transport
-    traceparent: str | None
-    is_closed: bool = False
-    open_reads: list[str] = field(default_factory=list)
-    on_late_use: Callable[[], None] | None = None
-
-    def check_open(self) -> None:
-        if self.is_closed:
-            if self.on_late_use is not None:
-                self.on_late_use()
-            raise QuorateError("A transaction cannot be used after its callback has returned.")
-
-    def post(self, request: Json) -> tuple[int, Json]:
-        return self.transport.post(
-            "/v1/transactions", request, expects="committed", writes="id" in request, traceparent=self.traceparent
-        )
 
 
 @dataclass
@@ -79,36 +39,41 @@ class Draft:
     def to_json(self, conditions: list[Json], operations: list[Json]) -> Json:
         return {"keyspace": self.keyspace, **self.login, "if": conditions, "then": operations}
 
+    def touch(self, mode: Mode, key: Hashable, detail: Mapping[str, object] | None = None) -> None:
+        self.run.touch(Access(mode, (self.keyspace, key), detail or {}))
+
     def require(self, condition: Json, origin: Origin = "callback") -> None:
-        self.run.check_open()
-        if (condition, origin) not in self.conditions:
-            self.conditions.append((condition, origin))
-        self.run.check_open()  # The callback may have returned in another thread.
+        with self.run.use():
+            if (condition, origin) not in self.conditions:
+                self.conditions.append((snapshot(condition), origin))
 
     def write(self, operation: Json, replaces: Operation | None = None) -> Operation:
-        self.run.check_open()
-        written = replaces or Operation(operation)
-        written.json = operation
-        if replaces is None:
-            self.operations.append(written)
-        self.run.check_open()  # The callback may have returned in another thread.
-        return written
+        with self.run.use():
+            if replaces is not None:
+                replaces.json = snapshot(operation)
+                return replaces
+            self.operations.append(Operation(snapshot(operation)))
+            return self.operations[-1]
 
     def read(self, operation: Json, condition_of: Callable[[Json], Json]) -> Json:
-        """Runs an operation now, and makes the commit depend on its result."""
-        self.run.check_open()
-        name = json.dumps(operation, sort_keys=True)
-        if name not in self._reads:
-            self.run.open_reads.append(name)
-            try:
-                _, answer = self.run.post({"parts": [self.to_json([], [operation])]})
-            finally:
-                self.run.open_reads.remove(name)
-            if "parts" not in answer:
-                raise UnavailableError("The server omitted the result of a read, because it was too large.")
-            self._reads[name] = answer["parts"][0]["results"][0]
-        self.require(condition_of(self._reads[name]), "read")
-        return self._reads[name]
+        """Returns the stored result of an operation, and makes the commit depend on it."""
+        self.load([operation])
+        result = self._reads[_name_of(operation)]
+        self.require(condition_of(result), "read")
+        return result
+
+    def load(self, operations: list[Json]) -> None:
+        """Interrupts the read if the run does not have the results of these operations yet."""
+        if missing := {name: one for one in operations if (name := _name_of(one)) not in self._reads}:
+            raise NotLoadedError(lambda: self._fetch(missing))
+
+    async def _fetch(self, operations: dict[str, Json]) -> None:
+        request = {"parts": [self.to_json([], list(operations.values()))]}
+        _, answer = await self.run.post(request, is_abandoned=lambda: not self.run.is_open)
+        if "parts" not in answer:
+            raise UnavailableError("The server omitted the result of a read, because it was too large.")
+        for name, result in zip(operations, answer["parts"][0]["results"], strict=True):
+            self._reads.setdefault(name, result)  # Concurrent reads of one key all get the first answer.
 
 
 class Part:
@@ -119,5 +84,31 @@ class Part:
 
     def log_in(self, user: str, password: str) -> None:
         """Uses a user of this keyspace in place of the client's user. Call it before the first read."""
-        self._draft.run.check_open()
-        self._draft.login = {"user": user, "password": password}
+        with self._draft.run.use():
+            self._draft.login = {"user": user, "password": password}
+
+
+def blocking(read: Callable[Concatenate[P, Arguments], T]) -> Callable[Concatenate[P, Arguments], T]:
+    """Turns the rule of a read, which never waits, into a method of the blocking client."""
+
+    @functools.wraps(read)
+    def method(part: P, /, *args: Arguments.args, **kwargs: Arguments.kwargs) -> T:
+        return part._draft.run.read_blocking(lambda: read(part, *args, **kwargs))
+
+    return method
+
+
+def awaitable(
+    read: Callable[Concatenate[P, Arguments], T],
+) -> Callable[Concatenate[P, Arguments], Coroutine[Any, Any, T]]:
+    """Turns the rule of a read into a method of the asyncio client."""
+
+    @functools.wraps(read)
+    def method(part: P, /, *args: Arguments.args, **kwargs: Arguments.kwargs) -> Coroutine[Any, Any, T]:
+        return part._draft.run.read_awaitable(lambda: read(part, *args, **kwargs))
+
+    return method
+
+
+def _name_of(operation: Json) -> str:
+    return json.dumps(operation, sort_keys=True)

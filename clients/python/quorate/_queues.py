@@ -1,8 +1,9 @@
 import base64
 from collections.abc import Mapping
 
-from ._part import Part, Pending
-from ._values import Value, encode, without_none
+from ._part import Part
+from ._pending import Pending
+from ._values import Json, Value, encode, without_none
 
 
 class QueuePart(Part):
@@ -51,8 +52,7 @@ class QueuePart(Part):
             priority=priority,
             expiration=None if expiration_ms is None else encode(expiration_ms),
         )
-        operation = self._draft.write(["publish", exchange, routing_key, encode(body), options])
-        return Pending(operation, lambda result: int(result["queues"]))
+        return self._publish(["publish", exchange, routing_key, encode(body), options], (exchange, routing_key), group)
 
     def publish_to_topic(
         self,
@@ -78,9 +78,15 @@ class QueuePart(Part):
             group=group,
             deduplicationId=deduplication_id,
         )
-        operation = self._draft.write(["publishToTopic", topic, encode(message), options])
-        return Pending(operation, lambda result: int(result["queues"]))
+        return self._publish(["publishToTopic", topic, encode(message), options], (topic,), group)
 
     def acknowledge(self, receipt: str | bytes) -> None:
         """Removes a message that an AMQP or SQS client has received. A stale receipt is a false condition."""
         self._draft.write(["ack", encode(receipt)])
+
+    def _publish(self, operation: Json, target: tuple[str, ...], group: str | None) -> Pending[int]:
+        with self._draft.run.use():
+            written = self._draft.write(operation)
+            if group is not None:  # Only the messages of one group have an order.
+                self._draft.touch("append", (*target, group))
+        return Pending(written, lambda result: int(result["queues"]))

@@ -1,37 +1,38 @@
 import asyncio
+import contextlib
 import inspect
 import uuid
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
-from typing import NoReturn, TypeVar
+from typing import Any, NoReturn, TypeVar
 
-from ._dynamodb import DynamoDbPart
-from ._errors import AbortedError, ConditionFailedError, ConflictError, UnavailableError
-from ._etcd import EtcdPart
-from ._kafka import KafkaPart
-from ._part import Draft, Operation, Part, Run
+from ._dynamodb import AsyncDynamoDbPart, DynamoDbPart
+from ._errors import (
+    AbortedError,
+    CallbackTypeError,
+    ConcurrentUseError,
+    ConditionFailedError,
+    ConflictError,
+    NestedTransactionError,
+    StaleMessageError,
+    UnavailableError,
+)
+from ._etcd import AsyncEtcdPart, EtcdPart
+from ._kafka import AsyncKafkaPart, KafkaPart
+from ._part import Draft, Operation, Part
 from ._queues import QueuePart
-from ._redis import RedisPart
+from ._redis import AsyncRedisPart, RedisPart
+from ._run import Run
 from ._transport import Stopwatch, Transport, back_off
 from ._values import Json
 
-T = TypeVar("T")
 P = TypeVar("P", bound=Part)
 
 
-class StaleMessageError(Exception):
-    """The message that a consumer wanted to acknowledge has been applied or delivered again."""
+class BaseTransaction:
+    """What `Transaction` and `AsyncTransaction` have in common."""
 
-
-class CallbackTypeError(TypeError):
-    """The callback returned before it had done its work."""
-
-
-class Transaction:
-    """One run of a transaction's callback. Use it only in the callback's thread.
-
-    A read goes to the cluster at once and becomes a condition of the commit. Writes are sent with the commit.
-    """
+    _HOW_TO_FINISH: str
 
     def __init__(self, run: Run) -> None:
         self._run = run
@@ -39,49 +40,47 @@ class Transaction:
         self._parts: dict[str, Part] = {}
         self._abort: AbortedError | None = None
 
-    def etcd(self, keyspace: str = "default") -> EtcdPart:
-        return self._part(keyspace, EtcdPart)
-
-    def redis(self, keyspace: str = "redis") -> RedisPart:
-        return self._part(keyspace, RedisPart)
-
-    def kafka(self, keyspace: str = "kafka") -> KafkaPart:
-        return self._part(keyspace, KafkaPart)
-
-    def dynamodb(self, keyspace: str = "dynamodb") -> DynamoDbPart:
-        return self._part(keyspace, DynamoDbPart)
-
     def queues(self, keyspace: str = "amqp") -> QueuePart:
         return self._part(keyspace, QueuePart)
 
     def abort(self, reason: str) -> NoReturn:
         """Ends the transaction without a change. The caller gets an `AbortedError` with the reason."""
-        self._run.check_open()
-        self._abort = AbortedError(reason)
-        raise self._abort
+        with self._run.use():
+            self._abort = AbortedError(reason)
+            raise self._abort
 
     def _draft(self, keyspace: str) -> Draft:
         return self._drafts.setdefault(keyspace, Draft(self._run, keyspace))
 
     def _part(self, keyspace: str, kind: type[P]) -> P:
-        self._run.check_open()
-        part = self._parts.setdefault(keyspace, kind(self._draft(keyspace)))
+        with self._run.use():
+            part = self._parts.setdefault(keyspace, kind(self._draft(keyspace)))
         if not isinstance(part, kind):
             raise ValueError(f"The transaction uses the keyspace {keyspace} with another protocol.")
         return part
 
-    def _call(self, callback: Callable[["Transaction"], T], on_late_use: Callable[[], None] | None) -> T:
-        tasks = _tasks()
+    async def _invoke(self, callback: Callable[[Any], Any]) -> Any:
+        """Runs the callback in the scope of the run, and returns its result."""
+        raise NotImplementedError
+
+    async def _call(self, callback: Callable[[Any], Any], on_late_use: Callable[[], None] | None) -> Any:
         try:
-            result = callback(self)
-            self._run.on_late_use = on_late_use  # A callback that has failed may leave work behind.
+            result = await self._invoke(callback)
+        except Exception as error:
+            if self._run.misuse not in (None, error):
+                raise self._run.misuse from None
+            if self._abort is not None and getattr(error, "exceptions", None) == (self._abort,):
+                raise self._abort from None  # A task group has wrapped it.
+            raise
         finally:
-            self._run.is_closed = True
-        if _is_unfinished(result) or self._run.open_reads or _tasks() - tasks:
-            raise CallbackTypeError(
-                "The callback returned before it had done its work. It must be a plain function without async or "
-                "yield, start no task, wait for its threads, and return no iterator."
-            )
+            for draft in self._drafts.values():
+                for operation in draft.operations:
+                    operation.is_collecting = False
+        self._run.on_late_use = on_late_use  # A callback that has failed may leave work behind.
+        if self._run.misuse is not None:  # The callback has caught it.
+            raise self._run.misuse
+        if _is_unfinished(result) or self._run.has_unfinished_work:
+            raise CallbackTypeError(f"The callback returned before it had done its work. {self._HOW_TO_FINISH}")
         if self._abort is not None:  # The callback has caught it.
             raise self._abort
         return result
@@ -91,15 +90,15 @@ class Transaction:
         draft.conditions += [(condition, "consumer") for condition in acknowledgement.get("if", [])]
         draft.operations += [Operation(operation, "consumer") for operation in acknowledgement.get("then", [])]
 
-    def _reads_hold(self) -> bool:
+    async def _reads_hold(self) -> bool:
         parts = [
             draft.to_json(reads, [])
             for draft in self._drafts.values()
             if (reads := [condition for condition, origin in draft.conditions if origin == "read"])
         ]
-        return not parts or self._run.post({"parts": parts})[0] == 200
+        return not parts or (await self._run.post({"parts": parts}))[0] == 200
 
-    def _commit(self) -> bool:
+    async def _commit(self) -> bool:
         """Returns False if a read is outdated."""
         drafts = [draft for draft in self._drafts.values() if draft.conditions or draft.operations]
         if not drafts:
@@ -112,7 +111,7 @@ class Transaction:
         }
         if any(draft.operations for draft in drafts):
             request["id"] = str(uuid.uuid4())  # The server also keeps a false condition, so each run has its own id.
-        status, answer = self._run.post(request)
+        status, answer = await self._run.post(request)
         if status == 200:
             for draft, part in zip(drafts, answer.get("parts", []), strict=False):
                 for operation, result in zip(draft.operations, part["results"], strict=False):
@@ -127,10 +126,68 @@ class Transaction:
         }
         if "consumer" in origins:
             raise StaleMessageError
-        if "read" in origins or not self._reads_hold():  # The server does not list every false condition.
+        if "read" in origins or not await self._reads_hold():  # The server does not list every false condition.
             return False
         keyspace = drafts[answer["failed"][0]["part"]].keyspace
         raise ConditionFailedError(f"A required condition is false in the keyspace {keyspace}, so nothing changed.")
+
+
+class Transaction(BaseTransaction):
+    """One run of a transaction's callback.
+
+    A read goes to the cluster at once and becomes a condition of the commit. Writes are sent with the commit.
+    """
+
+    _HOW_TO_FINISH = (
+        "It must be a plain function without async or yield, start no task, wait for its threads, and return no "
+        "iterator. For an async function, use AsyncClient."
+    )
+
+    def etcd(self, keyspace: str = "default") -> EtcdPart:
+        return self._part(keyspace, EtcdPart)
+
+    def redis(self, keyspace: str = "redis") -> RedisPart:
+        return self._part(keyspace, RedisPart)
+
+    def kafka(self, keyspace: str = "kafka") -> KafkaPart:
+        return self._part(keyspace, KafkaPart)
+
+    def dynamodb(self, keyspace: str = "dynamodb") -> DynamoDbPart:
+        return self._part(keyspace, DynamoDbPart)
+
+    async def _invoke(self, callback: Callable[[Any], Any]) -> Any:
+        tasks = _tasks()
+        with self._run.scope():
+            result = callback(self)
+        if _tasks() - tasks:
+            self._run.has_unfinished_work = True
+        return result
+
+
+class AsyncTransaction(BaseTransaction):
+    """A `Transaction` whose reads are awaited. Writes do not wait, so they take no `await`."""
+
+    _HOW_TO_FINISH = "It must await each read and each task that uses the transaction, and return no iterator."
+
+    def etcd(self, keyspace: str = "default") -> AsyncEtcdPart:
+        return self._part(keyspace, AsyncEtcdPart)
+
+    def redis(self, keyspace: str = "redis") -> AsyncRedisPart:
+        return self._part(keyspace, AsyncRedisPart)
+
+    def kafka(self, keyspace: str = "kafka") -> AsyncKafkaPart:
+        return self._part(keyspace, AsyncKafkaPart)
+
+    def dynamodb(self, keyspace: str = "dynamodb") -> AsyncDynamoDbPart:
+        return self._part(keyspace, AsyncDynamoDbPart)
+
+    async def _invoke(self, callback: Callable[[Any], Any]) -> Any:
+        with self._run.scope():
+            result = callback(self)
+            if inspect.isawaitable(result):
+                result = await result
+        await asyncio.sleep(0)  # A forgotten task starts now, and is noticed if it uses the transaction.
+        return result
 
 
 def _tasks() -> set[object]:
@@ -151,34 +208,37 @@ def _is_unfinished(result: object) -> bool:
     )
 
 
-def run_transaction(
+async def run_transaction(
     transport: Transport,
-    callback: Callable[[Transaction], T],
+    kind: type[BaseTransaction],
+    callback: Callable[[Any], Any],
     traceparent: str | None,
     acknowledge: tuple[str, Json] | None = None,
     gives_up: Callable[[], bool] = lambda: False,
     on_late_use: Callable[[], None] | None = None,
-) -> T:
+    around_run: Callable[[], contextlib.AbstractContextManager[None]] = contextlib.nullcontext,
+) -> Any:
     """Runs the callback until its reads are current at the commit."""
     conflicts = 0
     watch = Stopwatch()
     while True:
-        transaction = Transaction(Run(transport, traceparent))
+        transaction = kind(Run(transport, traceparent))
         try:
-            result = transaction._call(callback, on_late_use)
-        except (UnavailableError, CallbackTypeError):
+            with around_run():
+                result = await transaction._call(callback, on_late_use)
+        except (UnavailableError, CallbackTypeError, ConcurrentUseError, NestedTransactionError):
             raise
         except Exception:
             # Reads from different moments can show a state that never existed.
-            if transaction._reads_hold():
+            if await transaction._reads_hold():
                 raise
         else:
             if acknowledge is not None:
                 transaction._acknowledge(*acknowledge)
-            if transaction._commit():
+            if await transaction._commit():
                 return result
         conflicts += 1
         if conflicts > 1:
             if watch.elapsed() >= transport.timeout or gives_up():
                 raise ConflictError(f"Other clients changed what the transaction had read in all its {conflicts} runs.")
-            back_off(conflicts - 1)
+            await back_off(transport.io, conflicts - 1)

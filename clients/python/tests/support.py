@@ -1,18 +1,21 @@
 """Reaches the real server, which ClientLibraryTests.cs starts, and runs mock members on loopback."""
 
+import asyncio
 import http.client
 import json
 import os
 import random
 import threading
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from typing import Any
+from typing import Any, TypeVar
 from unittest import TestCase
 from urllib.parse import urlsplit
 
 import quorate
+
+T = TypeVar("T")
 
 Answer = tuple[int, Any] | None
 """A status and a body. None breaks the connection."""
@@ -46,6 +49,15 @@ def connect(test: TestCase, endpoints: str | None = None, **options: Any) -> quo
     return client
 
 
+def run_async(work: Callable[[quorate.AsyncClient], Awaitable[T]], endpoints: str | None = None, **options: Any) -> T:
+    async def main() -> T:
+        url = endpoints or os.environ["TEST_ENDPOINT"]
+        async with quorate.AsyncClient(url, **{"timeout": 120, **options}) as client:
+            return await work(client)
+
+    return asyncio.run(main())
+
+
 @dataclass
 class Request:
     path: str
@@ -64,6 +76,9 @@ class Mock:
             protocol_version = "HTTP/1.1"
             disable_nagle_algorithm = True
 
+            def log_message(self, *_: Any) -> None:
+                pass
+
             def do_POST(self) -> None:
                 body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
                 requests.append(Request(self.path, body, self.headers["traceparent"], self.client_address[1]))
@@ -78,6 +93,7 @@ class Mock:
                 self.wfile.write(data)
 
         server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        server.handle_error = lambda *_: None  # type: ignore[method-assign] # A client may leave at any time.
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         test.addCleanup(server.server_close)
         test.addCleanup(server.shutdown)

@@ -1,15 +1,21 @@
 """Runs the cases that all clients share. clients/cases.md describes them."""
 
+import asyncio
 import base64
+import contextlib
+import inspect
 import json
 import os
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 from unittest import TestCase
 
-from support import Answer, Mock, Request, connect, post, unique
+from support import Answer, Mock, Request, connect, post, run_async, unique
 
 import quorate
+from quorate._io import finish
 
 
 class OwnError(Exception):
@@ -37,10 +43,10 @@ def commit(parts: Any) -> None:
     assert status == 200, answer
 
 
-def perform(tx: quorate.Transaction, step: Any) -> Any:
+def perform(tx: Any, step: Any) -> Any:
     match native(step["do"]):
         case ["etcd.get", key]:
-            return tx.etcd().get_bytes(key) if isinstance(step["returns"], dict) else tx.etcd().get(key)
+            return tx.etcd().get_bytes(key) if isinstance(step.get("returns"), dict) else tx.etcd().get(key)
         case ["etcd.put", key, value]:
             tx.etcd().put(key, value)
         case ["etcd.delete", key]:
@@ -62,6 +68,14 @@ def perform(tx: quorate.Transaction, step: Any) -> Any:
             return tx.queues().publish(exchange, routing_key, body, **options)
         case ["queues.topic", topic, message, number, item]:
             return tx.queues().publish_to_topic(topic, message, attributes={"n": number, "to": [item]})
+        case ["dynamodb.putIf", table, key, item, condition, values]:
+            tx.dynamodb().put(table, item, condition=condition, values=values, key=key)
+        case ["dynamodb.updateIf", table, key, expression, condition, values]:
+            tx.dynamodb().update(table, key, expression, values, condition=condition)
+        case ["dynamodb.deleteIf", table, key, condition, values]:
+            tx.dynamodb().delete(table, key, condition=condition, values=values)
+        case ["useResult", key]:
+            tx.etcd().put(key, f"{tx.redis().incrby(key, 1)}")
         case ["other", *_]:
             commit(step["do"][1:])
         case ["abort", reason]:
@@ -74,16 +88,66 @@ def perform(tx: quorate.Transaction, step: Any) -> Any:
     return None
 
 
+class Script:
+    """Performs the steps of one run. With the blocking client, its coroutines never suspend."""
+
+    def __init__(self, test: TestCase, tx: quorate.Transaction | quorate.AsyncTransaction) -> None:
+        self.test, self.tx, self.is_async = test, tx, isinstance(tx, quorate.AsyncTransaction)
+        self.values: list[tuple[Any, Any]] = []
+
+    async def run(self, steps: Any) -> str:
+        for step in steps:
+            try:
+                with contextlib.suppress(*([quorate.QuorateError] if "catch" in step else [])):
+                    self.values.append((step, await self.step(step)))
+            except (quorate.ReadAfterWriteError, ValueError):
+                if "throws" not in step:
+                    raise
+                self.values.append((step, "thrown"))
+        return "committed"
+
+    async def step(self, step: Any) -> Any:
+        match step["do"]:
+            case ["etcd.add" | "redis.add" as action, key, amount]:
+                kind, write = ("etcd", "put") if action == "etcd.add" else ("redis", "set")
+                number = int(await self.step({"do": [f"{kind}.get", key]}))
+                return await self.step({"do": [f"{kind}.{write}", key, number + amount]})
+            case ["together", *pieces]:
+                self.barrier, self.all_met = threading.Barrier(len(pieces)), asyncio.Event()
+                self.absent = len(pieces)
+                if self.is_async:
+                    return await asyncio.gather(*map(self.run, pieces))
+                with ThreadPoolExecutor(len(pieces)) as pool:
+                    return list(pool.map(lambda piece: finish(self.run(piece)), pieces))
+            case ["meet"] if self.is_async:
+                self.absent -= 1
+                return await self.all_met.wait() if self.absent else self.all_met.set()
+            case ["meet"]:
+                return self.barrier.wait(120)
+            case ["nested" | "independent" as action, steps]:
+                return connect(self.test).transaction(
+                    lambda tx: finish(Script(self.test, tx).run(steps)), independent=action == "independent"
+                )
+        value = perform(self.tx, step)
+        return await value if inspect.isawaitable(value) else value
+
+
 class SharedCases(TestCase):
-    def test_cases(self) -> None:
+    def test_with_the_blocking_client(self) -> None:
+        self.check_all(is_async=False)
+
+    def test_with_the_asyncio_client(self) -> None:
+        self.check_all(is_async=True)
+
+    def check_all(self, is_async: bool) -> None:
         cases = json.loads(Path(os.environ["TEST_CASES"]).read_bytes())
         self.assertTrue(cases)
         for case in cases:
             with self.subTest(case["name"]):
-                self.check(json.loads(json.dumps(case).replace("$", unique())))
+                self.check(json.loads(json.dumps(case).replace("$", unique())), is_async)
 
-    def check(self, case: Any) -> None:
-        runs: list[list[tuple[Any, Any]]] = []
+    def check(self, case: Any, is_async: bool) -> None:
+        runs: list[Script] = []
         ids: list[str] = []
 
         def lose_first_answer(request: Request) -> Answer:
@@ -93,23 +157,18 @@ class SharedCases(TestCase):
             ids.append(request.body["id"])
             return None if len(ids) == 1 else answer
 
-        def callback(tx: quorate.Transaction) -> str:
-            runs.append([])
-            for step in case["runs"][len(runs) - 1]:
-                if "throws" in step:
-                    try:
-                        runs[-1].append((step, perform(tx, step)))
-                    except (quorate.ReadAfterWriteError, ValueError):
-                        runs[-1].append((step, "thrown"))
-                else:
-                    runs[-1].append((step, perform(tx, step)))
-            return "committed"
+        async def callback(tx: quorate.Transaction | quorate.AsyncTransaction) -> str:
+            runs.append(Script(self, tx))
+            return await runs[-1].run(case["runs"][len(runs) - 1])
 
         if "setup" in case:
             commit(case["setup"])
-        client = connect(self, Mock(self, lose_first_answer).url if case.get("loseAnswer") else None)
+        url = Mock(self, lose_first_answer).url if case.get("loseAnswer") else None
         try:
-            outcome = client.transaction(callback)
+            if is_async:
+                outcome = run_async(lambda client: client.transaction(callback), url)
+            else:
+                outcome = connect(self, url).transaction(lambda tx: finish(callback(tx)))
         except quorate.AbortedError as aborted:
             outcome = f"aborted: {aborted.reason}"
         except quorate.RefusedError as refused:
@@ -118,13 +177,21 @@ class SharedCases(TestCase):
             outcome = "condition-failed"
         except quorate.OutcomeUnknownError:
             outcome = "unknown"
+        except quorate.ConcurrentUseError:
+            if case.get("mayRefuseConcurrentUse") and not is_async:  # Only tasks take turns.
+                return
+            outcome = "concurrent-use"
+        except quorate.NestedTransactionError:
+            outcome = "nested"
+        except quorate.QuorateError as error:
+            outcome = "misuse" if "has not committed" in str(error) else str(error)
         except OwnError:
             outcome = "thrown"
 
         self.assertEqual((case["outcome"], len(case["runs"])), (outcome, len(runs)))
         if case.get("loseAnswer"):
             self.assertEqual(ids[0], ids[1])
-        for step, value in (one for run in runs for one in run):
+        for step, value in (one for run in runs for one in run.values):
             if "throws" in step:
                 self.assertEqual("thrown", value, step)
             if "returns" in step:

@@ -71,11 +71,25 @@ class AgainstMock(TestCase):
         self.assertRaises(quorate.RefusedError, self.consume, [[0]], [error(403, "permission-denied")])
         self.assertEqual(["receive", "commit 0 True", "leave"], self.calls)
 
+    def test_a_missing_table_ends_the_consumer(self) -> None:
+        missing = (400, {"error": {"code": "invalid", "message": "", "missing": "table"}})
+        with self.assertRaises(quorate.RefusedError) as refusal:
+            self.consume([[0]], [missing])
+        self.assertEqual(("table", ["receive", "commit 0 True", "leave"]), (refusal.exception.missing, self.calls))
+
+    def test_a_hanging_handler_is_logged(self) -> None:
+        logged = threading.Event()
+        with mock.patch("quorate._consumer.SLOW_HANDLER", 0.01), mock.patch("quorate._consumer.log") as log:
+            log.warning.side_effect = lambda *_: logged.set()
+            self.consume([[4]], [COMMITTED], lambda: logged.wait(120))
+        self.assertIn("offset 4 of partition 0 of the topic t", log.warning.call_args.args)
+
     def test_an_attempt_is_counted_before_the_handler_runs(self) -> None:
         message = {**record(7), "attempt": {"if": [], "then": [["attempt"]]}}
         member = Mock(self, [(200, {"committed": True, "messages": [message]})])
         self.assertRaises(SystemExit, connect(self, member.url).consume_topic, "t", lambda *_: sys.exit(), group="g")
-        self.assertEqual(1, sum(request.path == "/v1/transactions" for request in member.requests))
+        routes = [request.path.split("/")[-1] for request in member.requests]
+        self.assertEqual(["receive", "transactions", "leave", "transactions"], routes)
 
 
 class UnfinishedWork(TestCase):
@@ -129,7 +143,7 @@ class AgainstMockQueue(TestCase):
                 if not values:
                     stop.set()
                     return 200, {"messages": []}
-                message = {"receipt": unique(), "value": values.pop(0), "headers": {}, "queue": "q"}
+                message = {"receipt": unique(), "value": values.pop(0), "headers": {}, "queue": "q", "replyTo": "a"}
                 fields = {"deliveries": deliveries, "visibilitySeconds": 30, "acknowledge": {"then": [["ack", "r"]]}}
                 return 200, {"messages": [message | fields]}
             if is_stale:
@@ -139,7 +153,7 @@ class AgainstMockQueue(TestCase):
             return 200, {"committed": True, "deadLetters": "dead"}
 
         def handle(message: quorate.QueueMessage, _: quorate.Transaction) -> None:
-            self.runs += 1
+            self.runs += message.reply_to == "a"
             now[0] += seconds
             if message.text() == "poison":
                 raise ValueError("It is poison.")
@@ -147,7 +161,8 @@ class AgainstMockQueue(TestCase):
         with (
             mock.patch("quorate._consumer.Stopwatch", return_value=mock.Mock(elapsed=lambda: now[0])),
             mock.patch("quorate._consumer.back_off"),
-            mock.patch("quorate._consumer.log") as self.log,
+            mock.patch("quorate._consumer.log"),
+            mock.patch("quorate._sources.log") as self.log,
         ):
             connect(self, Mock(self, answer).url).consume_queue("q", handle, stop=stop, max_attempts=3)
 
@@ -205,10 +220,11 @@ class AgainstServer(TestCase):
         self.assertEqual(3, self.client.transaction(lambda tx: tx.kafka().get_offset(self.key, "python", 0)))
 
         group, handled = unique(), len(self.messages)
-        for _ in range(11):  # A consumer that leaves its group has not crashed.
+        for _ in range(11):  # A fault of the setup is no crash.
+            with self.assertRaises(quorate.RefusedError):
+                self.client.consume_topic("python", lambda _, tx: tx.etcd("missing").get("k"), group=group)
+        for _ in range(10):
             self.assertRaises(SystemExit, self.client.consume_topic, "python", lambda *_: sys.exit(), group=group)
-        for _ in range(10):  # A crash leaves its attempt behind.
-            self.client.transaction(lambda tx: tx.kafka()._draft.write(["attempt", group, "python", 0]))
         self.stop.clear()
         with self.assertLogs("quorate", "ERROR") as logs:
             self.client.consume_topic("python", self.handle, group=group, stop=self.stop, max_attempts=1)

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 from unittest import TestCase
 
-from support import connect, unique
+from support import connect, run_async, unique
 
 import quorate
 
@@ -38,6 +38,11 @@ class Commands(TestCase):
             [b"\xff", False, "3", {"a": "3", "b": "2.5"}, ["a", "b", "c"], {"a"}, False, 1.5], client.transaction(read)
         )
         self.assertRaises(UnicodeError, client.transaction, lambda tx: tx.redis().get(k))
+
+    def test_a_json_document_can_be_read(self) -> None:
+        client, key = connect(self), unique()
+        client.transaction(lambda tx: tx.redis().execute("JSON.SET", key, "$", {"n": 1}))
+        self.assertEqual("[1]", client.transaction(lambda tx: tx.redis().read("JSON.GET", key, "$.n")))
 
     def test_a_wrong_key_cannot_make_one_item_replace_another(self) -> None:
         def write(tx: quorate.Transaction) -> None:
@@ -77,4 +82,10 @@ class Security(TestCase):
         endpoint = os.environ["TEST_TLS_ENDPOINT"]
         self.use_vault(connect(self, endpoint, ca_file=self.ca, **self.pair))
         self.assertRaises(quorate.CertificateError, self.use_vault, connect(self, endpoint, **self.pair))
+
+        async def read(client: quorate.AsyncClient) -> str | None:
+            return await client.transaction(lambda tx: tx.etcd("vault").get(unique()))
+
+        self.assertIsNone(run_async(read, endpoint, ca_file=self.ca, **self.pair))
+        self.assertRaises(quorate.CertificateError, run_async, read, endpoint, **self.pair)
         self.assertRaises(ValueError, connect, self, ca_file=self.ca)

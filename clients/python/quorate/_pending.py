@@ -1,0 +1,59 @@
+from collections.abc import Callable
+from typing import Any, Generic, SupportsIndex, TypeVar
+
+from ._errors import QuorateError
+from ._part import Operation
+from ._values import Json
+
+T = TypeVar("T")
+
+NO_VALUE = "A write has no result inside its transaction. Read the key, or use .value after the commit."
+
+
+class Pending(Generic[T]):
+    """The result of a write. It is available after the transaction has committed.
+
+    Inside the callback, any comparison or conversion raises. Python cannot intercept `is`, which is always false.
+    """
+
+    def __init__(self, operation: Operation, convert: Callable[[Json], T]) -> None:
+        self._operation, self._convert = operation, convert
+
+    @property
+    def has_value(self) -> bool:
+        """True after the commit, unless the server omitted the results because they were too large."""
+        return self._operation.has_result
+
+    @property
+    def value(self) -> T:
+        if not self.has_value:
+            raise QuorateError("The transaction has not committed, or the server omitted its results.")
+        return self._convert(self._operation.result)
+
+    def __bool__(self) -> bool:
+        raise TypeError(NO_VALUE)
+
+    def __eq__(self, other: object) -> bool:
+        self._check_ended()
+        if not isinstance(other, Pending):
+            raise TypeError("Compare the .value of a write's result.")
+        return self is other
+
+    def __hash__(self) -> int:
+        self._check_ended()
+        return object.__hash__(self)
+
+    def __str__(self) -> str:
+        return str(self.value)
+
+    def __repr__(self) -> str:
+        self._check_ended()
+        return f"Pending({self.value!r})" if self.has_value else "Pending()"
+
+    def __reduce_ex__(self, protocol: SupportsIndex) -> str | tuple[Any, ...]:
+        self._check_ended()
+        return super().__reduce_ex__(protocol)
+
+    def _check_ended(self) -> None:
+        if self._operation.is_collecting:
+            raise TypeError(NO_VALUE)
