@@ -4,6 +4,7 @@ from ._client import AsyncClient, Client
 from ._dynamodb import AsyncDynamoDbPart, DynamoDbPart, Item
 from ._errors import (
     AbortedError,
+    AlreadyCommittedError,
     CertificateError,
     ConcurrentUseError,
     ConditionFailedError,
@@ -28,6 +29,7 @@ from ._values import Value
 
 __all__ = [
     "AbortedError",
+    "AlreadyCommittedError",
     "AsyncClient",
     "AsyncDynamoDbPart",
     "AsyncEtcdPart",

@@ -4,11 +4,13 @@ import os
 import ssl
 import threading
 from collections.abc import Awaitable, Callable, Sequence
+from datetime import datetime
 from typing import Any, TypeVar, overload
 
 from ._consumer import Consumer, Options
 from ._io import AsyncIo, BlockingIo, Io, finish
 from ._messages import QueueMessage, TopicRecord
+from ._outcomes import Commits, Outcomes
 from ._run import check_not_nested
 from ._sources import Queue, Source, Topic
 from ._transaction import AsyncTransaction, BaseTransaction, Transaction, run_transaction
@@ -59,10 +61,16 @@ class _BaseClient:
             if cert_file is not None:
                 tls.load_cert_chain(cert_file, key_file)
         self._transport = Transport(self._IO, endpoints, authorization, tls, timeout)
+        self._outcomes = Outcomes(self._transport)
 
-    async def _transact(self, callback: Callable[[Any], Any], traceparent: str | None, independent: bool) -> Any:
+    async def _transact(
+        self, callback: Callable[[Any], Any], id: str | None, traceparent: str | None, independent: bool
+    ) -> Any:
         check_not_nested(independent)
-        return await run_transaction(self._transport, self._TRANSACTION, callback, traceparent)
+        commits = Commits(self._outcomes, id)
+        return await commits.conclude(
+            run_transaction(self._transport, self._TRANSACTION, callback, traceparent, commits)
+        )
 
     async def _consume(
         self, source: Source, handler: Callable[[Any, Any], object], options: Options, independent: bool
@@ -88,16 +96,31 @@ class Client(_BaseClient):
         self._transport.close()
 
     def transaction(
-        self, callback: Callable[[Transaction], T], *, traceparent: str | None = None, independent: bool = False
+        self,
+        callback: Callable[[Transaction], T],
+        *,
+        id: str | None = None,
+        traceparent: str | None = None,
+        independent: bool = False,
     ) -> T:
         """Runs the callback, commits all its writes or none, and returns its result.
 
         The callback runs again if another client changes what it has read, so it must have no other effects.
+        Within 10 minutes, at most one call with the same `id` commits, and the others raise `AlreadyCommittedError`.
         `traceparent` is a W3C trace context, which continues into the transaction's records and messages.
         Inside another callback, the call raises unless it is `independent`. It then commits by itself, in each run.
         """
-        result: T = finish(self._transact(callback, traceparent, independent))
+        result: T = finish(self._transact(callback, id, traceparent, independent))
         return result
+
+    def resolve(self, id: str, *, sent_at: datetime | float | None = None) -> bool:
+        """Returns whether the transaction with this id has committed, or raises `OutcomeUnknownError` again.
+
+        After False, no earlier request with the id can commit. For an id that the client has generated, it sends the
+        request again, which may complete the commit. For the id of another client, pass the time of its first call as
+        `sent_at`.
+        """
+        return finish(self._outcomes.resolve(id, sent_at))
 
     def consume_topic(
         self,
@@ -205,23 +228,38 @@ class AsyncClient(_BaseClient):
         self,
         callback: Callable[[AsyncTransaction], Awaitable[T]],
         *,
+        id: str | None = None,
         traceparent: str | None = None,
         independent: bool = False,
     ) -> T: ...
 
     @overload
     async def transaction(
-        self, callback: Callable[[AsyncTransaction], T], *, traceparent: str | None = None, independent: bool = False
+        self,
+        callback: Callable[[AsyncTransaction], T],
+        *,
+        id: str | None = None,
+        traceparent: str | None = None,
+        independent: bool = False,
     ) -> T: ...
 
     async def transaction(
-        self, callback: Callable[[AsyncTransaction], Any], *, traceparent: str | None = None, independent: bool = False
+        self,
+        callback: Callable[[AsyncTransaction], Any],
+        *,
+        id: str | None = None,
+        traceparent: str | None = None,
+        independent: bool = False,
     ) -> Any:
         """Works as `Client.transaction`.
 
         A cancellation after the commit was sent raises `OutcomeUnknownError`, whose cause is the `CancelledError`.
         """
-        return await self._transact(callback, traceparent, independent)
+        return await self._transact(callback, id, traceparent, independent)
+
+    async def resolve(self, id: str, *, sent_at: datetime | float | None = None) -> bool:
+        """Works as `Client.resolve`."""
+        return await self._outcomes.resolve(id, sent_at)
 
     async def consume_topic(
         self,

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import itertools
+import os
 import threading
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -22,12 +23,13 @@ from ._errors import (
     TooManyDeadLettersError,
     UnavailableError,
 )
+from ._outcomes import Commits
+from ._session import Session
 from ._sources import Source, deliveries_of, first_of_each_partition, log
 from ._transaction import BaseTransaction, run_transaction
 from ._transport import Stopwatch, Transport, back_off
 from ._values import Json
 
-LEAVE_TIMEOUT = 5.0
 MIN_DELIVERY_LIMIT = 10  # Restarts and outages also deliver a message again.
 MAX_REASON = 1000
 MAX_BATCH_SIZE = 1000  # A receive returns no more.
@@ -60,6 +62,7 @@ class Consumer:
     ) -> None:
         self._transport, self._kind, self._source = transport, kind, source
         self._handler, self._options = handler, options
+        self._session = Session(transport, source)
         self._batch_size, self._full_batches = options.max_batch_size, 0
         self._consecutive_dead_letters = 0
         self._has_explained_crashes = False
@@ -74,8 +77,9 @@ class Consumer:
     async def run(self) -> None:
         ended = threading.Event()
         threading.Thread(target=self._report_slow_handler, args=(ended,), name="quorate-watch", daemon=True).start()
-        outages = 0
+        outages, process = 0, os.getpid()
         try:
+            self._session.start()
             while not self._is_stopped():
                 try:
                     await self._settle_all(await self._receive())
@@ -90,26 +94,18 @@ class Consumer:
             self._check_finished()
         finally:
             ended.set()
-            await self._leave()
+            if os.getpid() == process:  # A process that the handler has forked is no member of the group.
+                await self._leave()
 
     async def _receive(self) -> list[Json]:
-        request = self._source.request
-        request["max"] = self._source.receive_size(self._batch_size)
-        _, answer = await self._transport.post(
-            "/v1/messages/receive", request, expects="messages", gives_up=self._is_stopped
-        )
+        messages = await self._session.receive(self._source.receive_size(self._batch_size), self._is_stopped)
         self._since_receive = Stopwatch()
-        if answer.get("cursor") is not None:
-            request["cursor"] = answer["cursor"]
-        messages: list[Json] = answer["messages"]
         self._source.note_received(messages, self._options.max_batch_size)
         return messages
 
     async def _leave(self) -> None:
         with contextlib.suppress(QuorateError, StaleMessageError):  # The partitions then move after a timeout.
-            await self._transport.post(
-                "/v1/messages/leave", self._source.request, expects=None, timeout=LEAVE_TIMEOUT, gives_up=lambda: True
-            )
+            await self._session.leave()
             # Leaving clears the count of crashes, but a handler that exits the process is one.
             for received in first_of_each_partition(self._exited_on):
                 if attempt := received.get("attempt"):
@@ -118,19 +114,15 @@ class Consumer:
     def _is_stopped(self) -> bool:
         return self._unfinished is not None or (self._options.stop is not None and self._options.stop.is_set())
 
-    def _gives_up(self) -> bool:
-        return self._is_stopped() or self._source.must_receive(self._since_receive.elapsed())
-
     async def _settle_all(self, messages: list[Json]) -> None:
         while messages and not self._is_stopped():
             trusted = itertools.takewhile(lambda one: not self._source.is_suspect(one), messages[: self._batch_size])
             batch = list(trusted) or messages[:1]
+            self._session.begin_work()
             try:
                 del messages[: await self._settle(batch)]
             except StaleMessageError:
                 self._source.note_stale(batch[0], self._since_receive.elapsed())
-                return
-            if self._gives_up():
                 return
 
     async def _settle(self, batch: list[Json]) -> int:
@@ -153,7 +145,7 @@ class Consumer:
                 if not any(map(_is_outage, causes)) or (len(batch) > 1 and isinstance(error, ConflictError)):
                     return await self._note_failure(batch, error)
                 await self._wait_for_cluster(error, outages)
-            if self._gives_up():
+            if self._is_stopped():
                 break
         return 0
 
@@ -170,7 +162,7 @@ class Consumer:
                 self._begun_partitions.add(received["partition"])
 
     async def _commit(self, part: Json) -> None:
-        await run_transaction(self._transport, self._kind, lambda _: None, None, (self._keyspace, part))
+        await run_transaction(self._transport, self._kind, lambda _: None, None, Commits(), (self._keyspace, part))
 
     @property
     def _keyspace(self) -> str:
@@ -201,8 +193,9 @@ class Consumer:
             self._kind,
             handle,
             self._source.parse(batch[0]).traceparent if len(batch) == 1 else None,
+            Commits(),
             (self._keyspace, self._source.acknowledgement(batch)),
-            self._gives_up,
+            self._is_stopped,
             note_late_use,
             watch,
         )

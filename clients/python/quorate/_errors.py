@@ -1,9 +1,27 @@
 class QuorateError(Exception):
-    """The base of this package's errors. The transaction changed nothing, unless it is an `OutcomeUnknownError`."""
+    """The base of this package's errors.
+
+    The transaction changed nothing, unless the error is an `OutcomeUnknownError` or an `AlreadyCommittedError`.
+    """
 
 
 class OutcomeUnknownError(QuorateError):
-    """The transaction may have committed, or may still commit. Read its keys before you run it again."""
+    """The transaction may have committed, or may still commit. Pass its `id` to the client's `resolve`."""
+
+    def __init__(self, *args: object, id: str = "") -> None:
+        super().__init__(*args)
+        self.id = id
+
+
+class AlreadyCommittedError(QuorateError):
+    """A transaction with this `id` has committed, in this call or in an earlier one. Its results are not available."""
+
+    def __init__(self, id: str) -> None:
+        super().__init__(id)
+        self.id = id
+
+    def __str__(self) -> str:
+        return f"A transaction with the id {self.id} has already committed."
 
 
 class UnavailableError(QuorateError):

@@ -8,7 +8,7 @@ from abc import ABC, abstractmethod
 from ._messages import Message, queue_message_of, record_of
 from ._values import Json, without_none
 
-HEARTBEAT = 5.0  # A consumer keeps its partitions only while it receives.
+SESSION_MS = 6000
 MIN_RECORDS = 100
 MAX_VISIBILITY = 12 * 60 * 60
 
@@ -17,6 +17,8 @@ log = logging.getLogger("quorate")
 
 class Source(ABC):
     """Its methods take messages as the server has sent them."""
+
+    has_partitions = False
 
     def __init__(self, name: str, request: dict[str, Json]) -> None:
         self.name = name
@@ -45,16 +47,16 @@ class Source(ABC):
         """True if the deliveries of a message can be due to the crashes on another one."""
         return False
 
-    def must_receive(self, seconds_since_receive: float) -> bool:
-        return False
-
     def note_stale(self, received: Json, seconds_since_receive: float) -> None:
         return None
 
 
 class Topic(Source):
+    has_partitions = True
+
     def __init__(self, keyspace: str, topic: str, group: str) -> None:
-        super().__init__(f"the topic {topic}", {"keyspace": keyspace, "topic": topic, "group": group})
+        request = {"keyspace": keyspace, "topic": topic, "group": group, "sessionMs": SESSION_MS}
+        super().__init__(f"the topic {topic}", request)
         self._suspect_below: dict[int, int] = {}
 
     def parse(self, received: Json) -> Message:
@@ -78,9 +80,6 @@ class Topic(Source):
     def acknowledgement(self, batch: list[Json]) -> Json:
         last = {received["partition"]: received for received in batch}
         return _combine(first_of_each_partition(batch), list(last.values()))
-
-    def must_receive(self, seconds_since_receive: float) -> bool:
-        return seconds_since_receive >= HEARTBEAT
 
 
 class Queue(Source):

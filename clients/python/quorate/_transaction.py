@@ -1,7 +1,6 @@
 import asyncio
 import contextlib
 import inspect
-import uuid
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from typing import Any, NoReturn, TypeVar
@@ -19,6 +18,7 @@ from ._errors import (
 )
 from ._etcd import AsyncEtcdPart, EtcdPart
 from ._kafka import AsyncKafkaPart, KafkaPart
+from ._outcomes import Commits
 from ._part import Draft, Operation, Part
 from ._queues import QueuePart
 from ._redis import AsyncRedisPart, RedisPart
@@ -98,20 +98,17 @@ class BaseTransaction:
         ]
         return not parts or (await self._run.post({"parts": parts}))[0] == 200
 
-    async def _commit(self) -> bool:
+    async def _commit(self, commits: Commits) -> bool:
         """Returns False if a read is outdated."""
         drafts = [draft for draft in self._drafts.values() if draft.conditions or draft.operations]
         if not drafts:
             return True
-        request: Json = {
-            "parts": [
-                draft.to_json([condition for condition, _ in draft.conditions], [one.json for one in draft.operations])
-                for draft in drafts
-            ]
-        }
-        if any(draft.operations for draft in drafts):
-            request["id"] = str(uuid.uuid4())  # The server also keeps a false condition, so each run has its own id.
-        status, answer = await self._run.post(request)
+        parts = [
+            draft.to_json([condition for condition, _ in draft.conditions], [one.json for one in draft.operations])
+            for draft in drafts
+        ]
+        writes = any(draft.operations for draft in drafts)
+        status, answer = await (commits.send(self._run, parts) if writes else self._run.post({"parts": parts}))
         if status == 200:
             for draft, part in zip(drafts, answer.get("parts", []), strict=False):
                 for operation, result in zip(draft.operations, part["results"], strict=False):
@@ -213,6 +210,7 @@ async def run_transaction(
     kind: type[BaseTransaction],
     callback: Callable[[Any], Any],
     traceparent: str | None,
+    commits: Commits,
     acknowledge: tuple[str, Json] | None = None,
     gives_up: Callable[[], bool] = lambda: False,
     on_late_use: Callable[[], None] | None = None,
@@ -235,7 +233,7 @@ async def run_transaction(
         else:
             if acknowledge is not None:
                 transaction._acknowledge(*acknowledge)
-            if await transaction._commit():
+            if await transaction._commit(commits):
                 return result
         conflicts += 1
         if conflicts > 1:

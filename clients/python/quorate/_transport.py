@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import copy
 import json
 import random
 import re
@@ -21,7 +22,7 @@ from ._errors import (
     UnavailableError,
 )
 from ._http import Exchange, NotHttpError
-from ._io import Connection, Io
+from ._io import BlockingIo, Connection, Io
 from ._ports import speaks_other_protocol
 from ._values import Json
 
@@ -31,6 +32,8 @@ ANSWER_TIMEOUT = 10.0  # A member answers within 7 s, even without a leader.
 MAX_IDLE_TIME = 30.0  # Firewalls forget idle connections without closing them.
 TRACEPARENT = re.compile(r"[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}")
 MAY_HAVE_COMMITTED = "The transaction may have committed, or may still commit."
+# After these answers, no earlier attempt can still commit.
+VERDICTS = ((409, "condition-failed"), (422, "already-committed"), (422, "stale-epoch"))
 CHECK_PORT = "Check that it is a client port of Quorate, such as 2379, and not a port for Redis, Kafka or AMQP."
 
 
@@ -108,6 +111,12 @@ class Transport:
         self._idle: dict[tuple[Hashable, Endpoint], list[tuple[Connection, Stopwatch]]] = {}
         self._speak_http: set[Endpoint] = set()
 
+    def blocking_copy(self) -> "Transport":
+        """Returns a transport with its own connections, for another thread."""
+        other = copy.copy(self)
+        other.io, other._idle = BlockingIo(), {}
+        return other
+
     def close(self) -> None:
         for endpoint in self._endpoints:
             idle = self._idle_of(endpoint)
@@ -127,15 +136,16 @@ class Transport:
         gives_up: Callable[[], bool] = lambda: False,
         is_abandoned: Callable[[], bool] = lambda: False,
     ) -> tuple[int, Json]:
-        """Returns the status 200 or 409, and the answer. `expects` is a field that each answer with 200 has.
+        """Returns the status, which is 200 or one of the `VERDICTS`, and the answer.
 
-        `gives_up` prevents another attempt, and `is_abandoned` ends the request as its timeout does.
+        `expects` is a field that each answer with 200 has. `gives_up` prevents another attempt, and `is_abandoned` ends
+        the request as its timeout does.
         """
         body = json.dumps(request, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
         headers = dict(self._headers)
         if traceparent is not None and TRACEPARENT.fullmatch(traceparent):
             headers["traceparent"] = traceparent
-        limit, watch = min(timeout or self.timeout, RETRY_WINDOW), Stopwatch()
+        limit, watch = min(self.timeout if timeout is None else timeout, RETRY_WINDOW), Stopwatch()
         call = _Call(path, headers, body, expects, lambda: 0 if is_abandoned() else limit - watch.elapsed())
         try:
             return await self._repeat(call, gives_up)
@@ -191,7 +201,7 @@ class Transport:
 
         error = _error_of(status, answer, endpoint)
         is_done = status == 200 and answer is not None and (call.expects is None or call.expects in answer)
-        if is_done or (status == 409 and error.code == "condition-failed"):
+        if is_done or (status, error.code) in VERDICTS:
             return status, answer
         if (300 <= status < 500 or status == 507) and error.code != "outcome-lost":
             call.may_have_run = earlier

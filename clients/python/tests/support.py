@@ -32,11 +32,11 @@ def unique() -> str:
     return str(random.randrange(10**11, 10**12))
 
 
-def post(body: Any) -> tuple[int, Any]:
-    """Sends a transaction to the real server without the client."""
+def post(body: Any, path: str = "/v1/transactions") -> tuple[int, Any]:
+    """Sends a request to the real server without the client."""
     connection = http.client.HTTPConnection(urlsplit(os.environ["TEST_ENDPOINT"]).netloc, timeout=120)
     try:
-        connection.request("POST", "/v1/transactions", json.dumps(body))
+        connection.request("POST", path, json.dumps(body))
         response = connection.getresponse()
         return response.status, json.load(response)
     finally:

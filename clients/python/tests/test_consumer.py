@@ -1,12 +1,11 @@
 import asyncio
 import sys
 import threading
-import time
 from collections.abc import Callable
 from typing import Any
 from unittest import TestCase, mock
 
-from support import COMMITTED, TRACE, Answer, Mock, Request, connect, error, unique
+from support import COMMITTED, TRACE, Answer, Mock, Request, connect, error, run_async, unique
 
 import quorate
 
@@ -33,6 +32,8 @@ class AgainstMock(TestCase):
 
         def answer(request: Request) -> Answer:
             route = request.path.split("/")[-1]
+            if request.body.get("waitMs") == 0:  # It is a heartbeat.
+                return 200, {"messages": []}
             if route == "transactions":
                 self.calls.append(
                     f"commit {request.body['parts'][0]['if'][0]['offset']} {request.traceparent == TRACE}"
@@ -62,11 +63,6 @@ class AgainstMock(TestCase):
             self.assertNotIn("reject", calls)
             self.assertIn("reject", self.consume([[0], [0]], [invalid, invalid, COMMITTED]))
 
-    def test_a_slow_handler_does_not_delay_the_heartbeat(self) -> None:
-        with mock.patch("time.time", return_value=time.time()) as now:
-            calls = self.consume([[0, 1]], [COMMITTED] * 2, lambda: now.configure_mock(return_value=now() + 10))
-        self.assertEqual(["receive", "commit 0 True", "receive", "leave"], calls)
-
     def test_a_missing_right_ends_the_consumer(self) -> None:
         self.assertRaises(quorate.RefusedError, self.consume, [[0]], [error(403, "permission-denied")])
         self.assertEqual(["receive", "commit 0 True", "leave"], self.calls)
@@ -88,8 +84,69 @@ class AgainstMock(TestCase):
         message = {**record(7), "attempt": {"if": [], "then": [["attempt"]]}}
         member = Mock(self, [(200, {"committed": True, "messages": [message]})])
         self.assertRaises(SystemExit, connect(self, member.url).consume_topic, "t", lambda *_: sys.exit(), group="g")
-        routes = [request.path.split("/")[-1] for request in member.requests]
+        routes = [request.path.split("/")[-1] for request in member.requests if request.body.get("waitMs") != 0]
         self.assertEqual(["receive", "transactions", "leave", "transactions"], routes)
+
+
+class Heartbeats(TestCase):
+    """The mock has two records. Each answer has the number of its request as the cursor."""
+
+    def setUp(self) -> None:
+        self.stop, self.beats = threading.Event(), threading.Semaphore(0)
+        self.member = Mock(self, self.answer)
+        self.receives: list[Any] = []
+        self.handled: list[int] = []
+        self.knows_sessions = True
+        for name, seconds in (("HEARTBEAT", 0.01), ("HEARTBEAT_TIMEOUT", 120)):
+            patch = mock.patch(f"quorate._session.{name}", seconds)
+            patch.start()
+            self.addCleanup(patch.stop)
+
+    def answer(self, request: Request) -> Answer:
+        if not request.path.endswith("receive"):
+            return COMMITTED
+        if "sessionMs" in request.body and not self.knows_sessions:
+            return error(400, "invalid")
+        self.receives.append(request.body)
+        if request.body["waitMs"] == 0:
+            self.beats.release()
+        elif self.handled:
+            self.stop.set()
+        return 200, {"cursor": str(len(self.receives)), "messages": [record(0), record(1)]}
+
+    def wait_for_beats(self, message: quorate.TopicRecord, _: object) -> None:
+        self.handled.append(message.offset)
+        for _ in range(2):
+            self.assertTrue(self.beats.acquire(timeout=60))
+
+    def check(self, session: int | None) -> None:
+        self.assertEqual([0, 1], self.handled)
+        self.assertEqual([None, *map(str, range(1, len(self.receives)))], [one.get("cursor") for one in self.receives])
+        kinds = {(one["max"], one["waitMs"], one.get("sessionMs")) for one in self.receives}
+        self.assertEqual({(100, 1000, session), (1, 0, session)}, kinds)
+        self.assertEqual("/v1/messages/leave", self.member.requests[-1].path)
+
+    def test_a_slow_handler_keeps_its_partitions_and_its_records(self) -> None:
+        connect(self, self.member.url).consume_topic("t", self.wait_for_beats, group="g", stop=self.stop)
+        self.check(6000)
+
+    def test_a_handler_may_block_the_event_loop(self) -> None:
+        run_async(lambda one: one.consume_topic("t", self.wait_for_beats, group="g", stop=self.stop), self.member.url)
+        self.check(6000)
+
+    def test_a_server_of_release_5_gets_no_session_timeout(self) -> None:
+        self.knows_sessions = False
+        connect(self, self.member.url).consume_topic("t", self.wait_for_beats, group="g", stop=self.stop)
+        self.check(None)
+
+    def test_a_hanging_handler_gets_no_heartbeats(self) -> None:
+        def hang(*_: object) -> None:
+            self.stop.set()
+            self.beats.acquire(timeout=0.1)
+
+        with mock.patch("quorate._session.MAX_BUSY_TIME", 0):
+            connect(self, self.member.url).consume_topic("t", hang, group="g", stop=self.stop)
+        self.assertEqual([1000], [one["waitMs"] for one in self.receives])
 
 
 class UnfinishedWork(TestCase):
