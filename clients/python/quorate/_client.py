@@ -1,13 +1,16 @@
 import asyncio
 import base64
+import contextlib
 import os
 import ssl
 import threading
-from collections.abc import Awaitable, Callable, Sequence
+import weakref
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from datetime import datetime
 from typing import Any, TypeVar, overload
 
 from ._consumer import Consumer, Options
+from ._errors import OutcomeUnknownError
 from ._io import AsyncIo, BlockingIo, Io, finish
 from ._messages import QueueMessage, TopicRecord
 from ._outcomes import Commits, Outcomes
@@ -17,6 +20,9 @@ from ._transaction import AsyncTransaction, BaseTransaction, Transaction, run_tr
 from ._transport import Transport
 
 T = TypeVar("T")
+
+# The tasks whose cancellation has become an unknown outcome, with their number of requests to cancel at that time.
+_cancelled: weakref.WeakKeyDictionary[asyncio.Task[Any], int] = weakref.WeakKeyDictionary()
 
 
 class _BaseClient:
@@ -255,7 +261,8 @@ class AsyncClient(_BaseClient):
 
         A cancellation after the commit was sent raises `OutcomeUnknownError`, whose cause is the `CancelledError`.
         """
-        return await self._transact(callback, id, traceparent, independent)
+        with _keeping_cancellation():
+            return await self._transact(callback, id, traceparent, independent)
 
     async def resolve(self, id: str, *, sent_at: datetime | float | None = None) -> bool:
         """Works as `Client.resolve`."""
@@ -328,6 +335,23 @@ class AsyncClient(_BaseClient):
         """Works as `Client.consume_queue_batch`. A cancellation also ends it."""
         options = Options(stop, max_batch_size, max_attempts, max_consecutive_dead_letters)
         await self._consume(Queue(keyspace, queue, vhost, visibility_seconds), handler, options, independent)
+
+
+@contextlib.contextmanager
+def _keeping_cancellation() -> Iterator[None]:
+    """Ends a cancelled task at its next transaction, so that a loop with `except Exception` cannot outlive it."""
+    task = asyncio.current_task()
+    assert task is not None
+    # `asyncio.timeout` withdraws its request. Python 3.10 does not count them.
+    requests: Callable[[], int] = getattr(task, "cancelling", lambda: 0)
+    if 0 < _cancelled.pop(task, 0) <= requests():
+        raise asyncio.CancelledError
+    try:
+        yield
+    except OutcomeUnknownError as error:
+        if isinstance(error.__cause__, asyncio.CancelledError):
+            _cancelled[task] = requests()
+        raise
 
 
 def _singly(handler: Callable[[Any, Any], object]) -> Callable[[Any, Any], object]:

@@ -25,9 +25,9 @@ from ._errors import (
 )
 from ._outcomes import Commits
 from ._session import Session
-from ._sources import Source, deliveries_of, first_of_each_partition, log
+from ._sources import Source, deliveries_of, first_of_each_partition
 from ._transaction import BaseTransaction, run_transaction
-from ._transport import Stopwatch, Transport, back_off
+from ._transport import Stopwatch, Transport, back_off, log
 from ._values import Json
 
 MIN_DELIVERY_LIMIT = 10  # Restarts and outages also deliver a message again.

@@ -35,7 +35,8 @@ class Pending(Generic[T]):
 
     def __eq__(self, other: object) -> bool:
         self._check_ended()
-        if not isinstance(other, Pending):
+        # After the commit, a program may compare its callback's result with a marker such as "sold out".
+        if not isinstance(other, Pending) and (not self.has_value or self.value == other):
             raise TypeError("Compare the .value of a write's result.")
         return self is other
 

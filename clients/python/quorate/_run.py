@@ -5,22 +5,22 @@ import contextlib
 import os
 import threading
 from collections.abc import Callable, Coroutine, Iterator
-from contextvars import ContextVar
 from typing import Any, TypeVar
 
 from ._errors import ConcurrentUseError, NestedTransactionError, QuorateError
 from ._io import finish
+from ._lineage import Job, enter, open_scopes
 from ._pieces import Access, Call, Pieces
 from ._transport import Transport
 from ._values import Json
 
 T = TypeVar("T")
 
-_enclosing: ContextVar[tuple["Run", ...]] = ContextVar("quorate.enclosing", default=())
+HANDOVER_STEPS = 4  # A result reaches the next outer task within this many iterations of the event loop.
 
 
 def check_not_nested(independent: bool) -> None:
-    if not independent and any(run.is_open for run in _enclosing.get()):
+    if not independent and open_scopes():
         raise NestedTransactionError(
             "A transaction or a consumer was started inside a callback. It would commit again in each run of the "
             "callback, and even if that aborts. Use the callback's own transaction, or pass independent=True."
@@ -38,8 +38,9 @@ class Run:
     def __init__(self, transport: Transport, traceparent: str | None) -> None:
         self.transport = transport
         self.on_late_use: Callable[[], None] | None = None
-        self.misuse: ConcurrentUseError | None = None
+        self.misuse: QuorateError | None = None
         self.has_unfinished_work = False
+        self.jobs: list[Job] = []
         self._traceparent = traceparent
         self._process = os.getpid()
         self._lock = threading.RLock()
@@ -56,16 +57,15 @@ class Run:
     @contextlib.contextmanager
     def scope(self) -> Iterator[None]:
         """Surrounds the callback."""
-        token = _enclosing.set((*(run for run in _enclosing.get() if run.is_open), self))
-        try:
-            with self._pieces.scope():
+        with enter(self) as callback:
+            try:
                 yield
-        finally:
-            _enclosing.reset(token)
-            if self.is_open:
-                with self._lock:
-                    self._is_closed = True
-                    self.has_unfinished_work = bool(self._open_reads) or self._pieces.has_running_task()
+            finally:
+                if self.is_open:
+                    with self._lock:
+                        self._is_closed = True
+                        is_running = self._pieces.has_running_piece(callback, self.jobs)
+                        self.has_unfinished_work = is_running or bool(self._open_reads)
         self._check_process()
 
     @contextlib.contextmanager
@@ -85,7 +85,7 @@ class Run:
         if access.mode == "read":
             self._read_accesses.append(access)
         else:
-            self._admit(self._pieces.begin_call(), access)
+            self._admit(Call(), access)
 
     def read_blocking(self, evaluate: Callable[[], T]) -> T:
         call = self._begin_read()
@@ -128,13 +128,20 @@ class Run:
                     await turn.wait()
         finally:
             self._open_reads.discard(call)
-            self._turns.remove(turn)
-            if self._turns:
-                self._turns[-1].set()
+            self._end_turn(turn, HANDOVER_STEPS * len(call.piece.path))
+
+    def _end_turn(self, turn: asyncio.Event, steps: int) -> None:
+        """The next answer waits until the result has passed through any `gather` or `wait_for`, and has been used."""
+        if steps > 0 and len(self._turns) > 1 and self.is_open:
+            asyncio.get_running_loop().call_soon(self._end_turn, turn, steps - 1)
+            return
+        self._turns.remove(turn)
+        if self._turns:
+            self._turns[-1].set()
 
     def _begin_read(self) -> Call:
         with self.use():
-            call = self._pieces.begin_call()
+            call = Call()
             self._open_reads.add(call)
             return call
 

@@ -1,18 +1,16 @@
 """How the consumer of a topic differs from that of a queue."""
 
-import logging
 import math
 import uuid
 from abc import ABC, abstractmethod
 
 from ._messages import Message, queue_message_of, record_of
+from ._transport import log
 from ._values import Json, without_none
 
 SESSION_MS = 6000
 MIN_RECORDS = 100
 MAX_VISIBILITY = 12 * 60 * 60
-
-log = logging.getLogger("quorate")
 
 
 class Source(ABC):

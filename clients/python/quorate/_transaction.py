@@ -18,12 +18,13 @@ from ._errors import (
 )
 from ._etcd import AsyncEtcdPart, EtcdPart
 from ._kafka import AsyncKafkaPart, KafkaPart
+from ._lineage import follow_tasks
 from ._outcomes import Commits
 from ._part import Draft, Operation, Part
 from ._queues import QueuePart
 from ._redis import AsyncRedisPart, RedisPart
 from ._run import Run
-from ._transport import Stopwatch, Transport, back_off
+from ._transport import Stopwatch, Transport, back_off, log
 from ._values import Json
 
 P = TypeVar("P", bound=Part)
@@ -76,7 +77,7 @@ class BaseTransaction:
             for draft in self._drafts.values():
                 for operation in draft.operations:
                     operation.is_collecting = False
-        self._run.on_late_use = on_late_use  # A callback that has failed may leave work behind.
+        self._run.on_late_use = on_late_use or _report_late_use  # A callback that has failed may leave work behind.
         if self._run.misuse is not None:  # The callback has caught it.
             raise self._run.misuse
         if _is_unfinished(result) or self._run.has_unfinished_work:
@@ -179,12 +180,17 @@ class AsyncTransaction(BaseTransaction):
         return self._part(keyspace, AsyncDynamoDbPart)
 
     async def _invoke(self, callback: Callable[[Any], Any]) -> Any:
-        with self._run.scope():
+        with self._run.scope(), follow_tasks():
             result = callback(self)
             if inspect.isawaitable(result):
                 result = await result
         await asyncio.sleep(0)  # A forgotten task starts now, and is noticed if it uses the transaction.
         return result
+
+
+def _report_late_use() -> None:
+    """A pool keeps the exception of a job to itself."""
+    log.error("A thread or a task used a transaction after its callback had returned. Its writes were not committed.")
 
 
 def _tasks() -> set[object]:

@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import copy
 import json
+import logging
 import random
 import re
 import ssl
@@ -34,7 +35,10 @@ TRACEPARENT = re.compile(r"[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}")
 MAY_HAVE_COMMITTED = "The transaction may have committed, or may still commit."
 # After these answers, no earlier attempt can still commit.
 VERDICTS = ((409, "condition-failed"), (422, "already-committed"), (422, "stale-epoch"))
+PROXY_TIMEOUTS = (408, 499)  # A proxy may have forwarded the request, or may just be closing an idle connection.
 CHECK_PORT = "Check that it is a client port of Quorate, such as 2379, and not a port for Redis, Kafka or AMQP."
+
+log = logging.getLogger("quorate")
 
 
 class Stopwatch:
@@ -107,6 +111,7 @@ class Transport:
         if authorization is not None:
             self._headers["Authorization"] = authorization
         self._preferred = 0
+        self._has_reported_trace = False
         # Each change of these collections is atomic. A lock could stay locked forever in a forked process.
         self._idle: dict[tuple[Hashable, Endpoint], list[tuple[Connection, Stopwatch]]] = {}
         self._speak_http: set[Endpoint] = set()
@@ -143,8 +148,11 @@ class Transport:
         """
         body = json.dumps(request, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
         headers = dict(self._headers)
-        if traceparent is not None and TRACEPARENT.fullmatch(traceparent):
-            headers["traceparent"] = traceparent
+        if traceparent and (match := TRACEPARENT.fullmatch(traceparent.strip())):
+            headers["traceparent"] = match[0]
+        elif traceparent and not self._has_reported_trace:  # It is often a foreign header, so it causes no error.
+            self._has_reported_trace = True
+            log.warning("The client ignores the malformed traceparent %.100r, and will not report others.", traceparent)
         limit, watch = min(self.timeout if timeout is None else timeout, RETRY_WINDOW), Stopwatch()
         call = _Call(path, headers, body, expects, lambda: 0 if is_abandoned() else limit - watch.elapsed())
         try:
@@ -203,10 +211,11 @@ class Transport:
         is_done = status == 200 and answer is not None and (call.expects is None or call.expects in answer)
         if is_done or (status, error.code) in VERDICTS:
             return status, answer
-        if (300 <= status < 500 or status == 507) and error.code != "outcome-lost":
-            call.may_have_run = earlier
-        if (300 <= status < 500 and status != 429) or status == 507:
-            raise error
+        if (300 <= status < 500 and status not in PROXY_TIMEOUTS) or status == 507:
+            if error.code != "outcome-lost":
+                call.may_have_run = earlier
+            if status != 429:
+                raise error
         raise UnavailableError(str(error))
 
     def _idle_of(self, endpoint: Endpoint) -> list[tuple[Connection, Stopwatch]]:

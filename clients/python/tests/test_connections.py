@@ -3,9 +3,11 @@
 import asyncio
 import contextlib
 import socketserver
+import sys
 import threading
 from collections.abc import Callable
-from unittest import TestCase, mock
+from typing import Any
+from unittest import TestCase, mock, skipIf
 
 from support import COMMITTED, Answer, Mock, Request, connect, run_async
 
@@ -82,6 +84,21 @@ class Cancellation(TestCase):
         with self.assertRaises(quorate.OutcomeUnknownError):
             self.cancel(lambda client: asyncio.create_task(client.transaction(write)))
         self.assertEqual(1, len(self.member.requests))
+
+    @skipIf(sys.version_info < (3, 11), "Python 3.10 does not count the requests to cancel a task.")
+    def test_a_loop_that_catches_the_unknown_outcome_ends_unless_the_cancellation_was_withdrawn(self) -> None:
+        async def keep_going(client: quorate.AsyncClient, withdraws: bool) -> None:
+            with contextlib.suppress(quorate.OutcomeUnknownError):
+                await client.transaction(write)
+            if withdraws:  # asyncio.timeout does this.
+                task: Any = asyncio.current_task()
+                task.uncancel()
+            await client.transaction(lambda _: None)
+
+        with self.assertRaises(asyncio.CancelledError):
+            self.cancel(lambda client: asyncio.create_task(keep_going(client, False)))
+        self.asked.clear()
+        self.cancel(lambda client: asyncio.create_task(keep_going(client, True)))
 
     def test_a_cancelled_read_is_a_cancellation(self) -> None:
         with self.assertRaises(asyncio.CancelledError):

@@ -43,7 +43,8 @@ class Retries(TestCase):
         for member in members:
             self.assertEqual([(first, TRACE)], [(one.body, one.traceparent) for one in member.requests])
 
-        client.transaction(write, traceparent="not\na trace")
+        with self.assertLogs("quorate", "WARNING"):
+            client.transaction(write, traceparent="not\na trace")
         before, after = members[-1].requests
         self.assertNotEqual(first["id"], after.body["id"])
         self.assertEqual((before.client_port, None), (after.client_port, after.traceparent))
@@ -54,7 +55,7 @@ class Retries(TestCase):
             member = Mock(self, [error(429, "conflict"), refusal])
             with self.assertRaises(quorate.RefusedError):
                 connect(self, f"{self.closed_port()},{member.url},{member.url}").transaction(write)
-            for unknown in (None, error(503, "outcome-unknown"), (502, b"")):
+            for unknown in (None, error(503, "outcome-unknown"), (502, b""), (408, b"")):
                 member = Mock(self, [unknown, error(429, "conflict"), refusal])
                 with self.assertRaises(quorate.OutcomeUnknownError):
                     connect(self, ",".join([member.url] * 3)).transaction(write)

@@ -42,6 +42,8 @@ class Values(TestCase):
         member = Mock(self, [(200, {"committed": True, "parts": [{"results": [1, 7]}]})])
         pending = connect(self, member.url).transaction(misuse)
         self.assertEqual((7, "7", "Pending(7)", {pending}), (pending.value, str(pending), repr(pending), {pending}))
+        self.assertNotIn(pending, ["sold out", None])
+        self.assertRaises(TypeError, lambda: pending == 7)
 
     def test_the_text_of_values(self) -> None:
         values: list[quorate.Value] = [Decimal("1E+2"), Decimal("0.10"), UUID(int=1), {"ä": [Decimal("1.5"), None]}]
