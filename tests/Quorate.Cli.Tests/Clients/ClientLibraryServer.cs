@@ -66,6 +66,7 @@ public sealed class ClientLibraryServer : IAsyncLifetime
         [
             $"TEST_ENDPOINT={Endpoint}", $"TEST_TLS_ENDPOINT={TlsEndpoint}", $"TEST_CERTIFICATES={_authority.Where}",
             $"TEST_TOKEN={login["token"]}", $"TEST_CASES={Repository.Path("clients", "cases.json")}",
+            $"TEST_BINARY={ServerProcess.Binary}", $"TEST_CLIENTS={Repository.Path("clients")}",
         ];
     }
 
