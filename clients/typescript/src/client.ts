@@ -1,7 +1,13 @@
+import { checkOptions, checkSurplus, limitArguments } from "./arguments.js";
 import { Consumer, type ConsumerOptions, type Handler } from "./consumer.js";
+import { NestedTransactionError } from "./errors.js";
 import { type QueueMessage, queueMessageOf, recordOf, type TopicRecord } from "./messages.js";
+import { Run } from "./run.js";
 import { Transaction } from "./transaction.js";
 import { Transport } from "./transport.js";
+
+const CONSUMER_OPTIONS = ["keyspace", "signal", "maxAttempts", "maxConsecutiveDeadLetters", "onWarning", "independent"];
+const DEFAULT_BATCH_SIZE = 100;
 
 export interface ClientOptions {
   /** The user to log in as, with `password`. */
@@ -24,6 +30,10 @@ export interface ClientOptions {
 export interface TransactionOptions {
   /** A W3C trace context, which continues into the transaction's records and messages. */
   traceparent?: string | undefined;
+  /** Cancels the call. It then fails with the signal's reason, or with an `OutcomeUnknownError` during the commit. */
+  signal?: AbortSignal | undefined;
+  /** Allows the call inside another callback. It commits in each run of that callback, even if that one aborts. */
+  independent?: boolean | undefined;
 }
 
 export interface TopicOptions extends ConsumerOptions {
@@ -46,12 +56,19 @@ export interface QueueOptions extends ConsumerOptions {
   visibilitySeconds?: number;
 }
 
+export interface BatchOptions {
+  /** The maximum number of messages in one transaction, from 1 to 1,000. Default: 100. */
+  maxBatchSize?: number | undefined;
+}
+
 /** A client of one cluster. It reuses its connections, and an idle client does not keep the process alive. */
 export class Client {
   readonly #transport: Transport;
 
   /** Creates a client without connecting. The endpoints are the members' client URLs, also separated by commas. */
-  constructor(endpoints: string | readonly string[], options: ClientOptions = {}) {
+  constructor(endpoints: string | readonly string[], options: ClientOptions = {}, ...surplus: never[]) {
+    checkSurplus("Client", 2, [endpoints, options, ...surplus]);
+    checkOptions(options, "user", "password", "token", "ca", "cert", "key", "timeoutMs");
     const { user, password, token, cert, key } = options;
     if ((user === undefined) !== (password === undefined) || (user !== undefined && token !== undefined)) {
       throw new TypeError("Pass either a user and a password, or a token.");
@@ -76,23 +93,77 @@ export class Client {
    * Runs the callback, commits all its writes or none, and returns its result. The callback runs again if another
    * client changes what it has read, so it must have no other effects.
    */
-  transaction<T>(callback: (transaction: Transaction) => T, options: TransactionOptions = {}): Promise<Awaited<T>> {
-    return Transaction.run(this.#transport, callback, { traceparent: options.traceparent });
+  async transaction<T>(
+    callback: (transaction: Transaction) => T,
+    options: TransactionOptions = {},
+  ): Promise<Awaited<T>> {
+    checkOptions(options, "traceparent", "signal", "independent");
+    checkNesting(options);
+    const { traceparent, signal } = options;
+    return await Transaction.run(this.#transport, callback, { traceparent, signal });
   }
 
   /**
    * Applies each record exactly once, until the signal aborts. The handler's writes and the record's offset commit
-   * together. The call fails if a login, a right, the topic or a keyspace is missing.
+   * together. The call fails if a login, a right, a keyspace, a topic, a table or a queue is missing.
    */
   async consumeTopic(options: TopicOptions, handler: Handler<TopicRecord>): Promise<void> {
-    const { keyspace = "kafka", topic, group } = options;
-    await new Consumer(this.#transport, { keyspace, topic, group, max: 100 }, recordOf, handler, options).run();
+    await this.#consumeTopic(options, 1, singly(handler));
+  }
+
+  /**
+   * Like `consumeTopic`, but applies several records in each transaction. If a batch fails, the consumer halves it
+   * until the failing record is alone.
+   */
+  async consumeTopicBatch(options: TopicOptions & BatchOptions, handler: Handler<TopicRecord[]>): Promise<void> {
+    const { maxBatchSize = DEFAULT_BATCH_SIZE, ...others } = options;
+    await this.#consumeTopic(others, maxBatchSize, handler);
   }
 
   /** Applies each message exactly once, as `consumeTopic` does for records. */
   async consumeQueue(options: QueueOptions, handler: Handler<QueueMessage>): Promise<void> {
-    const { keyspace = "amqp", queue, vhost, visibilitySeconds } = options;
-    const source = { keyspace, queue, vhost, visibilitySeconds, max: 1 };
-    await new Consumer(this.#transport, source, queueMessageOf, handler, options).run();
+    await this.#consumeQueue(options, 1, singly(handler));
   }
+
+  /** Applies several messages in each transaction, as `consumeTopicBatch` does for records. */
+  async consumeQueueBatch(options: QueueOptions & BatchOptions, handler: Handler<QueueMessage[]>): Promise<void> {
+    const { maxBatchSize = DEFAULT_BATCH_SIZE, ...others } = options;
+    await this.#consumeQueue(others, maxBatchSize, handler);
+  }
+
+  #consumeTopic(options: TopicOptions, size: number, handler: Handler<TopicRecord[]>): Promise<void> {
+    checkOptions(options, "topic", "group", ...CONSUMER_OPTIONS);
+    checkNesting(options);
+    const { keyspace = "kafka", topic, group } = options;
+    return new Consumer(this.#transport, { keyspace, topic, group }, size, recordOf, handler, options).run();
+  }
+
+  #consumeQueue(options: QueueOptions, size: number, handler: Handler<QueueMessage[]>): Promise<void> {
+    checkOptions(options, "queue", "vhost", "visibilitySeconds", ...CONSUMER_OPTIONS);
+    checkNesting(options);
+    const { keyspace = "amqp", queue, vhost, visibilitySeconds } = options;
+    const source = { keyspace, queue, vhost, visibilitySeconds };
+    return new Consumer(this.#transport, source, size, queueMessageOf, handler, options).run();
+  }
+}
+
+// A program may pass close as the listener of an event, whose arguments ask for nothing.
+limitArguments(Client.prototype, {
+  close: Infinity, transaction: 2, consumeTopic: 2, consumeTopicBatch: 2, consumeQueue: 2, consumeQueueBatch: 2,
+});
+
+function checkNesting({ independent }: TransactionOptions): void {
+  if (Run.isInCallback && independent !== true) {
+    throw new NestedTransactionError(
+      "A transaction or a consumer cannot start inside a callback, because it would commit in each run and survive " +
+        "an abort. Use the callback's own transaction, or pass { independent: true }.",
+    );
+  }
+}
+
+function singly<M>(handler: Handler<M>): Handler<M[]> {
+  if (typeof handler !== "function") {
+    throw new TypeError("The handler must be a function.");
+  }
+  return ([message], transaction) => handler(message!, transaction);
 }

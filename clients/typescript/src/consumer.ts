@@ -1,27 +1,33 @@
-// Applies each message of a topic or a queue in a transaction that also acknowledges it.
+// Applies the messages of a topic or a queue in transactions that also acknowledge them.
 import { randomUUID } from "node:crypto";
+import { BatchSize } from "./batch-size.js";
 import {
   CertificateError,
+  ConcurrentUseError,
+  ConflictError,
   OutcomeUnknownError,
   RefusedError,
   TooManyDeadLettersError,
   UnavailableError,
 } from "./errors.js";
 import type { Message, Received } from "./messages.js";
-import { StaleMessageError, Transaction, UnfinishedCallbackError } from "./transaction.js";
+import { isProgramFault, StaleMessageError, Transaction, UnfinishedCallbackError } from "./transaction.js";
 import { backOff, stopwatch, type Transport } from "./transport.js";
 
 const HEARTBEAT_MS = 5_000; // A consumer keeps its partitions only while it receives.
 const LEAVE_TIMEOUT_MS = 5_000;
+const SLOW_HANDLER_MS = 30_000;
+const MIN_RECORDS = 100; // A topic's consumer can receive ahead, because that counts no delivery.
+const MAX_BATCH_SIZE = 1000;
 const MIN_DELIVERY_LIMIT = 10; // Restarts and outages also deliver a message again.
 const MAX_REASON = 1000;
 const MAX_VISIBILITY_SECONDS = 12 * 60 * 60;
 
-/** Applies one message. It can run more than once, so it must have no effects outside the transaction. */
+/** Applies a message or a batch. It can run more than once, so it must have no effects outside the transaction. */
 export type Handler<M> = (message: M, transaction: Transaction) => unknown;
 
 export interface ConsumerOptions {
-  /** Stops the consumer after its current message. The call then resolves. */
+  /** Stops the consumer after its current message or batch. The call then resolves. */
   signal?: AbortSignal;
   /** A message that fails this often moves to the dead letters. Earlier deliveries count. Default: 5. */
   maxAttempts?: number;
@@ -29,45 +35,61 @@ export interface ConsumerOptions {
   maxConsecutiveDeadLetters?: number;
   /** Gets the failures after which the consumer continues. Default: `console.warn`. */
   onWarning?: (text: string, error: unknown) => void;
+  /** Allows the call inside a transaction's callback or another handler. */
+  independent?: boolean;
 }
+
+/** What a consumer does after a batch: it takes the next one, divides this one, or receives again. */
+type Outcome = "settled" | "divide" | "receive";
 
 export class Consumer<M extends Message> {
   readonly #request: {
     keyspace: string;
     consumer: string;
     waitMs: number;
+    topic?: string;
+    queue?: string;
     cursor?: string;
     visibilitySeconds?: number;
   };
+  readonly #size: BatchSize;
   readonly #maxAttempts: number;
   readonly #maxDeadLetters: number;
+  readonly #deliveryLimit: number;
   // A record can arrive again between its attempts, so each partition keeps an offset and its failures.
   readonly #failures = new Map<number | undefined, { identity: unknown; count: number }>();
   readonly #begunPartitions = new Set<number>();
   #sinceReceive = stopwatch();
   #consecutiveDeadLetters = 0;
-  #unfinished?: Received;
+  #suspects = 0; // The number of further records that may have been in the batch of a crashed consumer
+  #unfinished?: Received[];
 
   constructor(
     private readonly transport: Transport,
     source: { keyspace: string } & Record<string, unknown>,
+    maxBatchSize: number,
     private readonly parse: (received: Received) => M,
-    private readonly handler: Handler<M>,
+    private readonly handler: Handler<M[]>,
     private readonly options: ConsumerOptions,
   ) {
     this.#request = { ...source, consumer: randomUUID(), waitMs: 1000 };
     this.#maxAttempts = options.maxAttempts ?? 5;
     this.#maxDeadLetters = options.maxConsecutiveDeadLetters ?? 10;
+    this.#deliveryLimit = Math.max(MIN_DELIVERY_LIMIT, this.#maxAttempts);
     if (!(this.#maxAttempts >= 1 && this.#maxDeadLetters >= 1) || typeof handler !== "function") {
       throw new TypeError("The handler must be a function, and maxAttempts and maxConsecutiveDeadLetters at least 1.");
     }
+    if (!Number.isInteger(maxBatchSize) || maxBatchSize < 1 || maxBatchSize > MAX_BATCH_SIZE) {
+      throw new RangeError(`maxBatchSize must be an integer from 1 to ${MAX_BATCH_SIZE}.`);
+    }
+    this.#size = new BatchSize(maxBatchSize);
   }
 
   async run(): Promise<void> {
     try {
       for (let outages = 0; !this.#isStopped(); ) {
         try {
-          await this.#applyBatch();
+          await this.#receive();
           outages = 0;
         } catch (error) {
           if (!isOutage(error)) {
@@ -86,11 +108,9 @@ export class Consumer<M extends Message> {
 
   #checkFinished = (): void => {
     if (this.#unfinished) {
-      const { offset, partition, messageId } = this.#unfinished;
-      const name = "topic" in this.#request ? `offset ${offset} of partition ${partition}` : `the id ${messageId}`;
       throw new UnfinishedCallbackError(
         "The handler used its transaction after it had returned. Await all of its work. Check the writes of the " +
-          `messages since ${name}.`,
+          `messages since ${this.#nameOf(this.#unfinished.slice(0, 1))}.`,
       );
     }
   };
@@ -101,68 +121,111 @@ export class Consumer<M extends Message> {
 
   #givesUp = (): boolean => this.#isStopped() || this.#mustReceive();
 
-  async #applyBatch(): Promise<void> {
+  async #receive(): Promise<void> {
+    const isTopic = "topic" in this.#request;
     const { body } = await this.transport.post<{ cursor?: string | null; messages: Received[] }>(
       "/v1/messages/receive",
-      this.#request,
+      { ...this.#request, max: isTopic ? Math.max(MIN_RECORDS, this.#size.max) : this.#size.current },
       { expects: "messages", givesUp: this.#isStopped },
     );
     this.#sinceReceive = stopwatch();
     this.#request.cursor = body.cursor ?? this.#request.cursor;
-    for (const received of body.messages) {
-      if (this.#isStopped() || !(await this.#settle(received)) || this.#mustReceive()) {
+    for (let rest = body.messages; rest.length > 0 && !this.#isStopped(); ) {
+      const first = rest[0]!;
+      const batch = this.#nextBatch(rest);
+
+      // A crash also counts for all messages of a queue that were received behind the one that caused it.
+      const isBlamed = first.deliveries > this.#deliveryLimit && (isTopic || rest === body.messages);
+      const outcome = isBlamed ? await this.#reject(first, crashOf(first)) : await this.#settle(batch);
+      if (outcome === "settled") {
+        rest = rest.slice(batch.length);
+        this.#suspects = Math.max(0, this.#suspects - batch.length);
+      }
+      if (outcome === "receive" || this.#mustReceive()) {
         return;
       }
     }
   }
 
-  /** Applies or rejects a message. Returns false if the consumer must receive again. */
-  async #settle(received: Received): Promise<boolean> {
-    if (received.deliveries > Math.max(MIN_DELIVERY_LIMIT, this.#maxAttempts)) {
-      const text = `No consumer finished the message in ${received.deliveries - 1} deliveries. It may make them crash.`;
-      return this.#reject(received, new Error(text));
+  /** A message that may have crashed a consumer is alone, so that another crash counts for no other message. */
+  #nextBatch(messages: Received[]): Received[] {
+    const { deliveries, partition, attempt } = messages[0]!;
+    if (deliveries > 1 && attempt && !this.#begunPartitions.has(partition)) {
+      this.#suspects = this.#size.max; // Only the first record of a partition has a count.
     }
-    if (!(await this.#countAttempt(received))) {
-      return false;
+    const batch = messages.slice(0, this.#suspects > 0 ? 1 : this.#size.current);
+    const repeated = batch.findIndex((message) => message.deliveries > 1);
+    return repeated < 0 ? batch : batch.slice(0, Math.max(1, repeated));
+  }
+
+  /** Applies a batch, or rejects a message that fails alone. */
+  async #settle(batch: Received[]): Promise<Outcome> {
+    for (const received of batch) {
+      if (!(await this.#countAttempt(received))) {
+        return "receive";
+      }
     }
-    const options = {
-      traceparent: this.parse(received).traceparent,
-      acknowledge: { ...received.acknowledge, keyspace: this.#request.keyspace },
-      givesUp: this.#givesUp,
-      onLateUse: () => (this.#unfinished ??= received),
-      beforeCommit: this.#checkFinished,
-    };
+    const first = batch[0]!;
     let outages = 0;
     do {
       try {
-        // Each run gets its own copy, because a handler can change the bytes.
-        await Transaction.run(this.transport, (one) => this.handler(this.parse(received), one), options);
+        await this.#apply(batch);
+        this.#size.succeeded(batch.length);
         this.#consecutiveDeadLetters = 0;
-        return true;
+        return "settled";
       } catch (error) {
         if (error instanceof StaleMessageError) {
-          this.#extendVisibility(received, error);
-          return false;
+          this.#extendVisibility(first, error);
+          return "receive";
         }
         if (error instanceof OutcomeUnknownError || isFatal(error)) {
+          throw error;
+        }
+        const isDown = error instanceof UnavailableError && !(error instanceof ConflictError);
+        if (batch.length > 1 && !isDown) {
+          this.#size.failed(batch.length);
+          this.#warn(`The consumer divides a batch that failed: ${this.#nameOf(batch)}.`, error);
+          return "divide";
+        }
+        if (error instanceof ConcurrentUseError) {
           throw error;
         }
         if (isOutage(error)) {
           await this.#waitForCluster(error, ++outages);
           continue;
         }
-        const identity = "topic" in this.#request ? received.offset : received.receipt;
-        const last = this.#failures.get(received.partition);
-        const count = last?.identity === identity ? last.count + 1 : received.deliveries;
-        this.#failures.set(received.partition, { identity, count });
-        this.#warn(`A message failed in attempt ${count} of ${this.#maxAttempts}.`, error);
+        const identity = "topic" in this.#request ? first.offset : first.receipt;
+        const last = this.#failures.get(first.partition);
+        const count = last?.identity === identity ? last.count + 1 : first.deliveries;
+        this.#failures.set(first.partition, { identity, count });
+        this.#warn(`A message failed in attempt ${count} of ${this.#maxAttempts}: ${this.#nameOf(batch)}.`, error);
         if (count >= this.#maxAttempts) {
-          return this.#reject(received, error);
+          return this.#reject(first, error);
         }
         await backOff(count, 200);
       }
     } while (!this.#givesUp());
-    return false;
+    return "receive";
+  }
+
+  async #apply(batch: Received[]): Promise<void> {
+    const elapsed = stopwatch();
+    const watchdog = setInterval(() => {
+      const text = `A handler's transaction has not ended after ${Math.round(elapsed() / 1000)} s`;
+      this.#warn(`${text}: ${this.#nameOf(batch)}.`, new Error("The handler may hang."));
+    }, SLOW_HANDLER_MS).unref();
+    try {
+      // Each run gets its own copies, because a handler can change them.
+      await Transaction.run(this.transport, (one) => this.handler(batch.map(this.parse), one), {
+        traceparent: this.parse(batch[0]!).traceparent,
+        acknowledge: { ...acknowledgementOf(batch), keyspace: this.#request.keyspace },
+        givesUp: this.#givesUp,
+        onLateUse: () => (this.#unfinished ??= batch),
+        beforeCommit: this.#checkFinished,
+      });
+    } finally {
+      clearInterval(watchdog);
+    }
   }
 
   /** Counts only the first record of a partition, because one that has killed a consumer comes first. */
@@ -189,12 +252,12 @@ export class Consumer<M extends Message> {
     if ("queue" in this.#request && 2 * held > (stale.visibilitySeconds ?? this.#request.visibilitySeconds ?? 1)) {
       const seconds = Math.min(Math.ceil(2 * held), MAX_VISIBILITY_SECONDS);
       this.#request.visibilitySeconds = seconds;
-      const text = `The consumer lost a message after ${held.toFixed(1)} s, and now hides messages for ${seconds} s.`;
-      this.#warn(text, error);
+      const text = `The consumer lost a message after ${held.toFixed(1)} s, and now hides messages for ${seconds} s`;
+      this.#warn(`${text}: ${this.#nameOf([stale])}.`, error);
     }
   }
 
-  async #reject(received: Received, error: unknown): Promise<boolean> {
+  async #reject(received: Received, error: unknown): Promise<Outcome> {
     const reason = Buffer.from(String(error).slice(0, MAX_REASON)).toString(); // Replaces half of a surrogate pair.
     const { ok, body } = await this.transport.post<{ deadLetters: string }>(
       "/v1/messages/reject",
@@ -203,9 +266,10 @@ export class Consumer<M extends Message> {
     );
     if (!ok) {
       this.#extendVisibility(received, error);
-      return false;
+      return "receive";
     }
-    this.#warn(`The message was moved to ${body.deadLetters}.`, error);
+    this.#size.reset();
+    this.#warn(`A message was moved to ${body.deadLetters}: ${this.#nameOf([received])}.`, error);
     if (++this.#consecutiveDeadLetters >= this.#maxDeadLetters) {
       throw new TooManyDeadLettersError(
         `The consumer has stopped, because it moved ${this.#consecutiveDeadLetters} messages in a row to the dead ` +
@@ -213,19 +277,43 @@ export class Consumer<M extends Message> {
         { cause: error },
       );
     }
-    return true;
+    return "settled";
   }
 
   async #waitForCluster(error: unknown, outages: number): Promise<void> {
     if (!this.#isStopped()) {
-      this.#warn("The consumer will try again.", error);
+      this.#warn(`The consumer of ${this.#request.topic ?? this.#request.queue} will try again.`, error);
       await backOff(outages, 200);
     }
+  }
+
+  #nameOf(batch: Received[]): string {
+    const { topic, queue } = this.#request;
+    const { partition, offset, messageId } = batch[0]!;
+    const name = topic === undefined
+      ? `message ${messageId} of the queue ${queue}`
+      : `offset ${offset} of partition ${partition} of the topic ${topic}`;
+    return batch.length > 1 ? `${name}, and ${batch.length - 1} more` : name;
   }
 
   #warn(text: string, error: unknown): void {
     (this.options.onWarning ?? console.warn)(text, error);
   }
+}
+
+/** A partition needs only the condition of its first record and the operation of its last one. */
+function acknowledgementOf(batch: Received[]): Received["acknowledge"] {
+  const steps = new Map<unknown, Received["acknowledge"]>();
+  for (const { partition, receipt, acknowledge } of batch) {
+    const earlier = steps.get(partition ?? receipt) ?? acknowledge;
+    steps.set(partition ?? receipt, { if: earlier.if, then: acknowledge.then });
+  }
+  const all = [...steps.values()];
+  return { if: all.flatMap((step) => step.if ?? []), then: all.flatMap((step) => step.then ?? []) };
+}
+
+function crashOf({ deliveries }: Received): Error {
+  return new Error(`No consumer finished the message in ${deliveries - 1} deliveries. It may make them crash.`);
 }
 
 function isOutage(error: unknown): boolean {
@@ -237,6 +325,6 @@ function isOutage(error: unknown): boolean {
 /** True if every message would fail in the same way. */
 function isFatal(error: unknown): boolean {
   return error instanceof RefusedError
-    ? error.status !== 507 && error.code !== "invalid" && error.code !== "too-large"
-    : error instanceof CertificateError || error instanceof UnfinishedCallbackError;
+    ? error.missing !== undefined || (error.status !== 507 && error.code !== "invalid" && error.code !== "too-large")
+    : error instanceof CertificateError || isProgramFault(error);
 }

@@ -21,6 +21,15 @@ export class ConditionFailedError extends QuorateError {}
 /** The callback read a key that it had changed, and only the commit can compute the new value. */
 export class ReadAfterWriteError extends QuorateError {}
 
+/** Concurrent work in one callback used a key in a way that could lose a write. */
+export class ConcurrentUseError extends QuorateError {}
+
+/** A callback started a transaction or a consumer without the option `independent`. */
+export class NestedTransactionError extends QuorateError {}
+
+/** The result of a write was awaited or used before the commit, or the server omitted it. */
+export class PendingResultError extends QuorateError {}
+
 /** The callback called `Transaction.abort`. */
 export class AbortedError extends QuorateError {
   constructor(readonly reason: string) {
@@ -37,6 +46,8 @@ export class RefusedError extends QuorateError {
     readonly status: number,
     readonly code: string,
     message: string,
+    /** `table`, `topic`, `queue` or `exchange`, if the request named one that does not exist. */
+    readonly missing?: string | undefined,
   ) {
     super(message);
   }

@@ -1,5 +1,6 @@
+import { checkOptions } from "./arguments.js";
 import { stringify } from "./json.js";
-import { checkOptions, type Operation, Part } from "./part.js";
+import { guard, type Operation, Part } from "./part.js";
 import { bytesOf, encode, type Encoded, type Integer, textOf, type Value } from "./values.js";
 
 export interface EtcdCondition {
@@ -43,6 +44,7 @@ export class EtcdPart extends Part {
 
   /** Requires that the key has each of the given properties before the transaction. */
   require(key: Value, condition: EtcdCondition): void {
+    checkOptions(condition, "value", "modRevision", "createRevision", "version", "lease");
     const wanted = Object.entries(condition) as [string, Value | undefined][];
     if (wanted.length === 0) {
       throw new TypeError("Name a property that the key must have, or call requireMissing.");
@@ -53,20 +55,24 @@ export class EtcdPart extends Part {
   }
 
   async #read(key: Encoded): Promise<Encoded | null> {
-    this.draft.run.checkOpen();
-    const written = this.#writes.get(stringify(key));
-    if (written) {
-      return (written.json[2] as Encoded | undefined) ?? null;
-    }
-    const found = await this.draft.read(["get", key], (found: { value: Encoded; modRevision: Integer } | null) => ({
-      key,
-      modRevision: found?.modRevision ?? 0,
-    }));
+    const name = stringify(key);
+    const found = await this.draft.read<{ value: Encoded; modRevision?: Integer } | null>({
+      json: ["get", key],
+      accesses: [this.draft.access("read", name)],
+      written: () => {
+        const json = this.#writes.get(name)?.json;
+        return json && (json[0] === "put" ? { value: json[2] as Encoded } : null);
+      },
+      conditionOf: (stored) => ({ key, modRevision: stored?.modRevision ?? 0 }),
+    });
     return found?.value ?? null;
   }
 
   #write(action: string, key: Encoded, ...rest: unknown[]): void {
     const name = stringify(key);
-    this.#writes.set(name, this.draft.write([action, key, ...rest], this.#writes.get(name)));
+    const access = this.draft.access("overwrite", name, { value: stringify(rest) });
+    this.#writes.set(name, this.draft.write([action, key, ...rest], [access], this.#writes.get(name)));
   }
 }
+
+guard(EtcdPart.prototype, { get: 1, getBytes: 1, put: 3, delete: 1, requireMissing: 1, require: 2 });

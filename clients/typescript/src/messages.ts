@@ -24,7 +24,16 @@ export interface TopicRecord extends Message {
   timestamp: number;
 }
 
-export interface QueueMessage extends Message {
+/** The AMQP properties that the publisher has set. */
+interface Properties {
+  replyTo?: string | undefined;
+  correlationId?: string | undefined;
+  contentType?: string | undefined;
+  contentEncoding?: string | undefined;
+  type?: string | undefined;
+}
+
+export interface QueueMessage extends Message, Properties {
   queue: string;
   messageId: string | null;
   group: string | null;
@@ -32,7 +41,7 @@ export interface QueueMessage extends Message {
 }
 
 /** A message in the answer of /v1/messages/receive. It has the fields of a topic, or those of a queue. */
-export interface Received {
+export interface Received extends Properties {
   receipt: string;
   acknowledge: Omit<Acknowledgement, "keyspace">;
   attempt?: Omit<Acknowledgement, "keyspace">;
@@ -57,7 +66,9 @@ export function recordOf(received: Received): TopicRecord {
 
 export function queueMessageOf(received: Received): QueueMessage {
   const { queue, messageId = null, group = null, deliveries } = received;
-  return { ...contentsOf(received), queue, messageId, group, deliveries };
+  const { replyTo, correlationId, contentType, contentEncoding, type } = received;
+  const properties = { replyTo, correlationId, contentType, contentEncoding, type };
+  return { ...contentsOf(received), queue, messageId, group, deliveries, ...properties };
 }
 
 function contentsOf({ key = null, value, headers }: Received): Message {

@@ -1,6 +1,9 @@
-import { QuorateError, UnavailableError } from "./errors.js";
+import { limitArguments, type Limits } from "./arguments.js";
+import { UnavailableError } from "./errors.js";
+import type { Access } from "./history.js";
 import { stringify } from "./json.js";
-import type { Answer, Transport } from "./transport.js";
+import type { Run } from "./run.js";
+import { markHandled } from "./turns.js";
 
 export type Origin = "read" | "callback" | "consumer";
 
@@ -10,66 +13,12 @@ export interface Operation {
   result?: unknown;
 }
 
-export interface Outcome {
-  parts?: { results: unknown[] }[];
-  failed?: { part: number; condition?: number; operation?: number }[];
-}
-
-/** The result of a write. It is available after the transaction has committed. */
-export interface Pending<T> {
-  /** True after the commit, unless the server omitted the results because they were too large. */
-  readonly hasValue: boolean;
-  readonly value: T;
-  /** Returns the text of `value`. It throws before the commit, as that property does. */
-  toString(): string;
-}
-
-export function pending<T>(operation: Operation, convert: (result: never) => T): Pending<T> {
-  return {
-    get hasValue() {
-      return operation.result !== undefined;
-    },
-    get value() {
-      if (operation.result === undefined) {
-        throw new QuorateError("The transaction has not committed, or the server omitted its results.");
-      }
-      return convert(operation.result as never);
-    },
-    toString() {
-      return String(this.value);
-    },
-  };
-}
-
-/** Refuses the options of other libraries, such as `{ EX: 60 }`, which would otherwise be ignored. */
-export function checkOptions(options: object, ...names: string[]): void {
-  if (typeof options !== "object" || Object.keys(options).some((name) => !names.includes(name))) {
-    throw new TypeError(`The options must be an object that has only these properties: ${names.join(", ")}.`);
-  }
-}
-
-/** What the parts of one run of a callback share. */
-export class Run {
-  isClosed = false;
-  openReads = 0;
-  onLateUse?: (() => void) | undefined;
-
-  constructor(
-    readonly transport: Transport,
-    readonly traceparent: string | undefined,
-  ) {}
-
-  checkOpen(): void {
-    if (this.isClosed) {
-      this.onLateUse?.();
-      throw new QuorateError("A transaction cannot be used after its callback has returned. Await all its reads.");
-    }
-  }
-
-  post(parts: object[], id?: string): Promise<Answer<Outcome>> {
-    const options = { expects: "committed", writes: id !== undefined, traceparent: this.traceparent };
-    return this.transport.post("/v1/transactions", { id, parts }, options);
-  }
+interface Read<T> {
+  json: unknown[];
+  accesses: Access[];
+  /** Returns the result if the transaction's writes determine it, or undefined if they do not affect it. */
+  written: () => T | undefined;
+  conditionOf: (result: T) => object;
 }
 
 /** The conditions and operations that one run has collected for one keyspace. */
@@ -77,7 +26,7 @@ export class Draft {
   readonly conditions: { json: unknown; origin: Origin }[] = [];
   readonly operations: Operation[] = [];
   login?: { user: string; password: string };
-  readonly #reads = new Map<string, unknown>();
+  readonly #requests = new Map<string, Promise<unknown>>();
   readonly #required = new Set<string>();
 
   constructor(
@@ -90,6 +39,10 @@ export class Draft {
     return { keyspace: this.keyspace, ...this.login, if: conditions.map(json), then: operations.map(json) };
   }
 
+  access(kind: Access["kind"], key: string, details: Pick<Access, "field" | "value"> = {}): Access {
+    return { kind, keyspace: this.keyspace, key, ...details };
+  }
+
   require(json: object, origin: Origin = "callback"): void {
     this.run.checkOpen();
     const name = stringify([json, origin]);
@@ -99,8 +52,8 @@ export class Draft {
     }
   }
 
-  write(json: unknown[], replaces?: Operation): Operation {
-    this.run.checkOpen();
+  write(json: unknown[], accesses: Access[] = [], replaces?: Operation): Operation {
+    this.run.noteWrite(accesses);
     if (replaces) {
       replaces.json = json;
       return replaces;
@@ -110,26 +63,43 @@ export class Draft {
     return operation;
   }
 
-  /** Runs an operation now, and makes the commit depend on its result. */
-  async read<T>(json: unknown[], conditionOf: (result: T) => object): Promise<T> {
-    this.run.checkOpen();
+  /** Runs an operation now, and makes the commit depend on its result, unless a write has replaced that by then. */
+  read<T>({ json, accesses, written, conditionOf }: Read<T>): Promise<T> {
+    let stored: () => T;
+    const request = () => {
+      if (written() !== undefined) {
+        return undefined;
+      }
+      return this.#request(json).then(
+        (result) => (stored = () => result as T),
+        (error: unknown) => (stored = () => { throw error; }),
+      );
+    };
+    return this.run.read(accesses, request, () => {
+      const own = written();
+      if (own !== undefined) {
+        return own;
+      }
+      this.require(conditionOf(stored()), "read");
+      return stored();
+    });
+  }
+
+  #request(json: unknown[]): Promise<unknown> {
     const name = stringify(json);
-    let result = this.#reads.get(name);
-    this.run.openReads++;
-    try {
-      if (result === undefined) {
-        const { body } = await this.run.post([this.toJson([], [{ json }])]);
-        result = body.parts?.[0]?.results[0];
+    let request = this.#requests.get(name);
+    if (!request) {
+      request = this.run.postRead(this.toJson([], [{ json }])).then(({ body }) => {
+        const result = body.parts?.[0]?.results[0];
         if (result === undefined) {
           throw new UnavailableError("The server omitted the result of a read, because it was too large.");
         }
-        this.#reads.set(name, result);
-      }
-    } finally {
-      this.run.openReads--;
+        return result;
+      });
+      this.#requests.set(name, request);
+      request.catch(() => this.#requests.delete(name));
     }
-    this.require(conditionOf(result as T), "read");
-    return result as T;
+    return request;
   }
 }
 
@@ -148,4 +118,9 @@ export abstract class Part {
     this.draft.run.checkOpen();
     this.draft.login = { user, password };
   }
+}
+
+/** Makes a part's methods refuse surplus arguments. A read that fails before it is awaited does not end the process. */
+export function guard<P extends Part>(prototype: P, limits: Omit<Limits<P>, "logIn">): void {
+  limitArguments(prototype, { ...limits, logIn: 2 } as Limits<P>, markHandled);
 }

@@ -1,4 +1,7 @@
-import { Part, pending, type Pending } from "./part.js";
+import { isUint8Array } from "node:util/types";
+import { checkOptions } from "./arguments.js";
+import { guard, Part } from "./part.js";
+import { pending, type Pending } from "./pending.js";
 import { encode, mapValues, type Value } from "./values.js";
 
 export interface PublishOptions {
@@ -28,6 +31,11 @@ export interface TopicMessageOptions {
   deduplicationId?: string;
 }
 
+const PUBLISH_OPTIONS = [
+  "mandatory", "group", "deduplicationId", "delaySeconds", "vhost", "headers", "contentType", "contentEncoding",
+  "messageId", "correlationId", "replyTo", "type", "priority", "expirationMs", "expiration",
+];
+
 /** The part of a queue keyspace, for AMQP and SQS. A transaction can have only one. */
 export class QueuePart extends Part {
   /**
@@ -35,6 +43,7 @@ export class QueuePart extends Part {
    * routing key names.
    */
   publish(exchange: string, routingKey: string, body: Value, options: PublishOptions = {}): Pending<number> {
+    checkOptions(options, ...PUBLISH_OPTIONS);
     const { headers, expirationMs, ...others } = options;
     const all = {
       ...others,
@@ -42,14 +51,15 @@ export class QueuePart extends Part {
       ...(expirationMs !== undefined && { expiration: encode(expirationMs) }),
     };
     const operation = this.draft.write(["publish", exchange, routingKey, encode(body), all]);
-    return pending(operation, (result: { queues: number }) => result.queues);
+    return pending(this.draft.run, operation, (result: { queues: number }) => result.queues);
   }
 
   /** Publishes to the SNS topic with this name or ARN, and results in the number of queues that got the message. */
   publishToTopic(topic: string, message: string, options: TopicMessageOptions = {}): Pending<number> {
+    checkOptions(options, "subject", "attributes", "group", "deduplicationId");
     const all = { ...options, attributes: options.attributes && mapValues(options.attributes, attributeOf) };
     const operation = this.draft.write(["publishToTopic", topic, encode(message), all]);
-    return pending(operation, (result: { queues: number }) => result.queues);
+    return pending(this.draft.run, operation, (result: { queues: number }) => result.queues);
   }
 
   /** Removes a message that an AMQP or SQS client has received. A stale receipt is a false condition. */
@@ -58,8 +68,13 @@ export class QueuePart extends Part {
   }
 }
 
+guard(QueuePart.prototype, { publish: 4, publishToTopic: 3, acknowledge: 1 });
+
 function attributeOf(value: Value | readonly string[]): unknown {
-  return value instanceof Uint8Array ? { base64: Buffer.from(value).toString("base64") } : value;
+  if (isUint8Array(value)) {
+    return { base64: Buffer.from(value).toString("base64") };
+  }
+  return Array.isArray(value) ? value.slice() : value;
 }
 
 function headerOf(value: Value | boolean): unknown {

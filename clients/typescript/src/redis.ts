@@ -1,33 +1,27 @@
-import { QuorateError, ReadAfterWriteError } from "./errors.js";
-import { stringify } from "./json.js";
-import { checkOptions, Part, pending, type Pending } from "./part.js";
+import { createHash } from "node:crypto";
+import { checkOptions } from "./arguments.js";
+import { QuorateError } from "./errors.js";
+import { guard, Part } from "./part.js";
+import { pending, type Pending } from "./pending.js";
+import { accessesOfRead, accessesOfWrite, type RawReply, READS, RedisWrites } from "./redis-writes.js";
 import { bytesOf, decode, encode, type Encoded, entriesOf, type Integer, textOf, type Value } from "./values.js";
 
 /** A Redis reply. Bytes are a string if they are valid UTF-8. Only a script can return an error, inside an array. */
 export type Reply = null | bigint | string | Uint8Array | QuorateError | Reply[];
 
-type RawReply = null | Integer | Encoded | { error: string } | RawReply[];
-
-// A read is sent at once, so a write must not pass for one. The replies of these depend on the data alone.
-const READS = new Set([
-  "BITCOUNT", "EXISTS", "GET", "GETBIT", "GETRANGE", "HEXISTS", "HGET", "HGETALL", "HKEYS", "HLEN", "HMGET",
-  "HSTRLEN", "HVALS", "LINDEX", "LLEN", "LPOS", "LRANGE", "SCARD", "SISMEMBER", "SMEMBERS", "SMISMEMBER", "STRLEN",
-  "TYPE", "XLEN", "XRANGE", "XREVRANGE", "ZCARD", "ZCOUNT", "ZMSCORE", "ZRANGE", "ZRANK", "ZREVRANK", "ZSCORE",
-]);
-
-// These change only the key in their first argument. Any argument of another command may be a key that it changes.
-const ONE_KEY_WRITES = new Set([
-  "APPEND", "DECR", "DECRBY", "EXPIRE", "HDEL", "HINCRBY", "HSET", "INCR", "INCRBY", "LPUSH", "PEXPIRE", "RPUSH",
-  "SADD", "SET", "SREM", "XADD", "ZADD", "ZINCRBY", "ZREM",
-]);
+const MAX_COMPARED_BYTES = 256 * 1024; // A condition has the hash of a larger reply, to stay within the size limit.
 
 /** The part of a Redis keyspace. Unlike in MULTI, an error such as WRONGTYPE refuses the whole transaction. */
 export class RedisPart extends Part {
-  // For each key that may have changed: the reads whose replies are known nevertheless.
-  readonly #changed = new Map<string, Map<string, RawReply>>();
+  readonly #writes = new RedisWrites();
 
   /** Runs a read command now. The transaction commits only if the command still has the same reply then. */
   async read(command: string, key: Value, ...args: Value[]): Promise<Reply> {
+    if (command.toUpperCase() === "MGET") {
+      // Each key can have an earlier write, or another shard.
+      const replies = await Promise.all([key, ...args].map((one) => this.#read<RawReply[]>("MGET", one)));
+      return replyOf(replies.flat());
+    }
     return replyOf(await this.#read(command, key, ...args));
   }
 
@@ -91,8 +85,9 @@ export class RedisPart extends Part {
     this.execute("SET", key, value, ...(ttlSeconds === undefined ? [] : ["EX", ttlSeconds]));
   }
 
-  del(key: Value): Pending<boolean> {
-    return this.#write(Boolean, "DEL", key);
+  /** Deletes the keys, and results in true if any of them existed. */
+  del(key: Value, ...others: Value[]): Pending<boolean> {
+    return this.#write(Boolean, "DEL", key, ...others);
   }
 
   expire(key: Value, seconds: Integer): Pending<boolean> {
@@ -131,56 +126,54 @@ export class RedisPart extends Part {
     return this.#write(Number, "SREM", key, ...members);
   }
 
-  zAdd(key: Value, { score, member }: { score: number; member: Value }): Pending<number> {
-    return this.#write(Number, "ZADD", key, String(score), member);
+  zAdd(key: Value, entry: { score: number; member: Value }): Pending<number> {
+    checkOptions(entry, "score", "member");
+    return this.#write(Number, "ZADD", key, String(entry.score), entry.member);
   }
 
   zRem(key: Value, ...members: Value[]): Pending<number> {
     return this.#write(Number, "ZREM", key, ...members);
   }
 
-  async #read<T extends RawReply = RawReply>(command: string, ...args: Value[]): Promise<T> {
-    this.draft.run.checkOpen();
+  #read<T extends RawReply = RawReply>(command: string, ...args: Value[]): Promise<T> {
     const [name, words] = [command.toUpperCase(), args.map(encode)];
+    if (name === "TTL" || name === "PTTL") {
+      throw new TypeError(
+        `A transaction cannot depend on ${name}, because its reply changes with time. Read EXPIRETIME instead.`,
+      );
+    }
     if (!READS.has(name)) {
       throw new TypeError(`A transaction cannot read with ${command}. Use execute, or ${[...READS].join(", ")}.`);
     }
     const read = [name, ...words];
-    for (const key of (name === "EXISTS" ? words : words.slice(0, 1)).map(stringify)) {
-      const known = this.#changed.get(key);
-      if (known?.has(stringify(read))) {
-        return known.get(stringify(read)) as T;
-      }
-      if (known) {
-        throw new ReadAfterWriteError(
-          `${name} cannot see an earlier write of this transaction to ${key}. Read the key before you change it, ` +
-            "or use the result of the write after the commit.",
-        );
-      }
-    }
-    return this.draft.read(read, (equals: T) => ({ read, equals }));
+    return this.draft.read<T>({
+      json: read,
+      accesses: accessesOfRead(this.draft.keyspace, name, words),
+      written: () => this.#writes.replyTo(name, words) as T | undefined,
+      conditionOf: (reply) => ({ read, ...expectationOf(reply) }),
+    });
   }
 
   #write<T>(convert: (reply: never) => T, command: string, ...args: Value[]): Pending<T> {
     const [name, words] = [command.toUpperCase(), args.map(encode)];
-    const operation = this.draft.write([name, ...words]);
-    const [first = "", second = ""] = words;
-    if (name === "SET" && words.length === 2) {
-      this.#changed.set(stringify(first), new Map([[stringify(["GET", first]), second]]));
-    } else if (name === "HSET" && words.length % 2 === 1) {
-      const known = this.#changed.get(stringify(first)) ?? new Map<string, RawReply>();
-      known.delete(stringify(["GET", first]));
-      for (let i = 1; i < words.length; i += 2) {
-        known.set(stringify(["HGET", first, words[i]]), words[i + 1]!);
-      }
-      this.#changed.set(stringify(first), known);
-    } else if (!READS.has(name)) {
-      for (const key of ONE_KEY_WRITES.has(name) ? [first] : words) {
-        this.#changed.set(stringify(key), new Map(name === "DEL" ? [[stringify(["GET", key]), null]] : []));
-      }
-    }
-    return pending(operation, convert);
+    const operation = this.draft.write([name, ...words], accessesOfWrite(this.draft.keyspace, name, words));
+    this.#writes.add(name, words);
+    return pending(this.draft.run, operation, convert);
   }
+}
+
+guard(RedisPart.prototype, {
+  read: Infinity, execute: Infinity, require: 2, get: 1, getBytes: 1, exists: 1, hGet: 2, hGetBytes: 2, hGetAll: 1,
+  lRange: 3, sIsMember: 2, sMembers: 1, zScore: 2, set: 3, del: Infinity, expire: 2, incrBy: 2, hSet: 2,
+  hDel: Infinity, hIncrBy: 3, lPush: Infinity, rPush: Infinity, sAdd: Infinity, sRem: Infinity, zAdd: 2, zRem: Infinity,
+});
+
+function expectationOf(reply: RawReply): object {
+  const isString = typeof reply === "string" || (typeof reply === "object" && reply !== null && "base64" in reply);
+  const bytes = isString ? decode(reply) : undefined;
+  return bytes && bytes.length > MAX_COMPARED_BYTES
+    ? { sha256: createHash("sha256").update(bytes).digest("hex") }
+    : { equals: reply };
 }
 
 function replyOf(reply: RawReply): Reply {

@@ -1,13 +1,23 @@
 import { randomUUID } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
 import { isGeneratorObject, isPromise } from "node:util/types";
+import { limitArguments } from "./arguments.js";
 import { DynamoDbPart } from "./dynamodb.js";
-import { AbortedError, ConditionFailedError, ConflictError, QuorateError, UnavailableError } from "./errors.js";
+import {
+  AbortedError,
+  ConditionFailedError,
+  ConflictError,
+  NestedTransactionError,
+  PendingResultError,
+  QuorateError,
+  UnavailableError,
+} from "./errors.js";
 import { EtcdPart } from "./etcd.js";
 import { KafkaPart } from "./kafka.js";
-import { Draft, type Part, Run } from "./part.js";
+import { Draft, type Part } from "./part.js";
 import { QueuePart } from "./queues.js";
 import { RedisPart } from "./redis.js";
+import { Run } from "./run.js";
 import { backOff, stopwatch, type Transport } from "./transport.js";
 
 /** The message that a consumer wanted to acknowledge has been applied or delivered again. */
@@ -15,6 +25,13 @@ export class StaleMessageError extends Error {}
 
 /** The callback returned before it had done its work. */
 export class UnfinishedCallbackError extends QuorateError {}
+
+const UNFINISHED = "The callback returned before it had done its work. Await all of it.";
+
+/** True for the mistakes of a callback that do not depend on the data. */
+export function isProgramFault(error: unknown): boolean {
+  return [UnfinishedCallbackError, NestedTransactionError, PendingResultError].some((type) => error instanceof type);
+}
 
 export interface Acknowledgement {
   keyspace: string;
@@ -24,6 +41,7 @@ export interface Acknowledgement {
 
 interface RunOptions {
   traceparent?: string | undefined;
+  signal?: AbortSignal | undefined;
   acknowledge?: Acknowledgement;
   givesUp?: () => boolean;
   /** Is called if the callback leaves work behind that uses the transaction during or after the commit. */
@@ -47,10 +65,11 @@ export class Transaction {
   readonly #run: Run;
   readonly #drafts = new Map<string, Draft>();
   readonly #parts = new Map<string, Part>();
-  #abort?: AbortedError;
+  readonly #signal: AbortSignal | undefined;
 
-  private constructor(run: Run) {
+  private constructor(run: Run, signal: AbortSignal | undefined) {
     this.#run = run;
+    this.#signal = signal;
   }
 
   /** @internal Runs the callback until its reads are current at the commit. */
@@ -61,7 +80,8 @@ export class Transaction {
   ): Promise<Awaited<T>> {
     const elapsed = stopwatch();
     for (let runs = 1; ; runs++) {
-      const transaction = new Transaction(new Run(transport, options.traceparent));
+      options.signal?.throwIfAborted();
+      const transaction = new Transaction(new Run(transport, options.traceparent), options.signal);
       const called = await transaction.#call(callback);
       transaction.#run.onLateUse = called && options.onLateUse;
       options.beforeCommit?.();
@@ -100,7 +120,9 @@ export class Transaction {
   /** Ends the transaction without a change. The caller gets an `AbortedError` with the reason. */
   abort(reason: string): never {
     this.#run.checkOpen();
-    throw (this.#abort = new AbortedError(reason));
+    const error = new AbortedError(reason);
+    this.#run.fail(error);
+    throw error;
   }
 
   #draft(keyspace: string): Draft {
@@ -121,24 +143,12 @@ export class Transaction {
 
   /** Returns nothing if the callback failed after an outdated read. */
   async #call<T>(callback: (transaction: Transaction) => T): Promise<{ result: Awaited<T> } | undefined> {
-    let result: Awaited<T>;
-    try {
-      result = await callback(this);
-      if (this.#abort) {
-        throw this.#abort; // The callback has caught it.
-      }
-    } catch (error) {
-      this.#run.isClosed = true;
-      // Reads from different moments can show a state that never existed.
-      if (error instanceof UnavailableError || (await this.#readsHold())) {
-        throw error;
-      }
-      return undefined;
-    }
-    this.#run.isClosed = true;
-    const values: unknown[] = [result, ...membersOf(result)];
+    const run = this.#run;
+    const called = await this.#untilCancelled(callback);
+    const unfinished = (text: string) => run.fail(new UnfinishedCallbackError(text));
+    const values: unknown[] = [called?.result, ...membersOf(called?.result)];
     if (values.some(isGeneratorObject)) {
-      throw new UnfinishedCallbackError("The callback must not be a generator, or return one.");
+      unfinished("The callback must not be a generator, or return one.");
     }
 
     // Such promises come from `items.map(async ...)` without `Promise.all`.
@@ -146,13 +156,54 @@ export class Transaction {
     unfulfilled.forEach((one) => void one.then(() => unfulfilled.delete(one)).catch(() => undefined));
 
     // Work that was not awaited shows itself within this turn of the event loop, unless it waits for something else.
-    let isUnfinished = this.#run.openReads > 0;
-    this.#run.onLateUse = () => (isUnfinished = true);
     await setImmediate();
-    if (isUnfinished || unfulfilled.size > 0) {
-      throw new UnfinishedCallbackError("The callback returned before it had done its work. Await all of it.");
+    if (unfulfilled.size > 0) {
+      unfinished(UNFINISHED);
     }
-    return { result };
+    return run.failure ? this.#rethrow() : called;
+  }
+
+  /** Returns nothing if the callback throws, or if the signal aborts before it ends. */
+  #untilCancelled<T>(callback: (transaction: Transaction) => T): Promise<{ result: Awaited<T> } | undefined> {
+    const [run, signal] = [this.#run, this.#signal];
+    return new Promise((resolve) => {
+      const close = () => {
+        signal?.removeEventListener("abort", cancel);
+        run.isClosed = true;
+      };
+      const fail = (error: unknown) => {
+        close();
+        if (run.failure?.error instanceof AbortedError) {
+          run.failure = { error }; // The callback may have replaced the abort with an error of its own.
+        }
+        run.fail(error);
+        resolve(undefined);
+      };
+      const cancel = () => fail(signal?.reason);
+      const finish = (result: Awaited<T>) => {
+        close();
+        run.onLateUse = () => run.fail(new UnfinishedCallbackError(UNFINISHED));
+        if (run.hasOpenReads) {
+          run.onLateUse();
+        }
+        resolve({ result });
+      };
+      signal?.addEventListener("abort", cancel);
+      try {
+        Promise.resolve(run.enter(() => callback(this))).then(finish, fail);
+      } catch (error) {
+        fail(error);
+      }
+    });
+  }
+
+  /** Throws the run's failure, unless a read is outdated. Reads from different moments can show an impossible state. */
+  async #rethrow(): Promise<undefined> {
+    const error = this.#run.failure?.error;
+    this.#signal?.throwIfAborted();
+    if (error instanceof UnavailableError || isProgramFault(error) || (await this.#readsHold())) {
+      throw error;
+    }
   }
 
   async #readsHold(): Promise<boolean> {
@@ -160,7 +211,7 @@ export class Transaction {
       const reads = draft.conditions.filter(({ origin }) => origin === "read");
       return reads.length > 0 ? [draft.toJson(reads, [])] : [];
     });
-    return parts.length === 0 || (await this.#run.post(parts)).ok;
+    return parts.length === 0 || (await this.#run.post(parts, { signal: this.#signal })).ok;
   }
 
   /** Returns false if a read is outdated. */
@@ -178,7 +229,7 @@ export class Transaction {
     // The server also keeps a false condition under the id, so each run has its own.
     const id = drafts.some((draft) => draft.operations.length > 0) ? randomUUID() : undefined;
     const parts = drafts.map((draft) => draft.toJson(draft.conditions, draft.operations));
-    const { ok, body } = await this.#run.post(parts, id);
+    const { ok, body } = await this.#run.post(parts, { id, signal: this.#signal });
     if (ok) {
       for (const [part, draft] of drafts.entries()) {
         draft.operations.forEach((operation, i) => (operation.result = body.parts?.[part]?.results[i]));
@@ -202,3 +253,5 @@ export class Transaction {
     throw new ConditionFailedError(`A required condition is false in the keyspace ${keyspace}, so nothing changed.`);
   }
 }
+
+limitArguments(Transaction.prototype, { etcd: 1, redis: 1, kafka: 1, dynamodb: 1, queues: 1, abort: 1 });

@@ -9,7 +9,9 @@ import { parse, stringify } from "./json.js";
 const RETRY_WINDOW_MS = 9 * 60_000; // The cluster forgets an id after ten minutes, and could then commit it again.
 const CONNECT_TIMEOUT_MS = 3_000;
 const ANSWER_TIMEOUT_MS = 10_000; // A member answers within 7 s, even without a leader.
+const CONTINUE_TIMEOUT_MS = 2_000; // Some proxies never answer "Expect: 100-continue".
 const MAX_IDLE_MS = 30_000; // Firewalls forget idle connections without closing them.
+const WRONG_PORT = "Check that it is a client port of Quorate, which is 2379 by default.";
 const TRACEPARENT = /^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/;
 
 /** Returns a function for the milliseconds since now. The monotonic clock alone stops while the machine sleeps. */
@@ -35,6 +37,8 @@ export interface PostOptions {
   traceparent?: string | undefined;
   timeoutMs?: number;
   givesUp?: () => boolean;
+  /** Ends the request at once. It then fails with the reason, unless it may have committed. */
+  signal?: AbortSignal | undefined;
 }
 
 /** The answer with the status 200 (`ok`), or that of a false condition. */
@@ -50,6 +54,7 @@ export class Transport {
   readonly #headers: Record<string, string> = { "content-type": "application/json" };
   readonly #plain = new http.Agent({ keepAlive: true, timeout: MAX_IDLE_MS });
   readonly #secure: https.Agent;
+  readonly #speaksHttp = new Set<URL>();
   #preferred = 0;
 
   constructor(
@@ -85,7 +90,7 @@ export class Transport {
 
   async post<T>(path: string, request: object, options: PostOptions): Promise<Answer<T>> {
     const body = Buffer.from(stringify(request));
-    const { traceparent = "", expects } = options;
+    const { traceparent = "", expects, signal } = options;
     const headers = TRACEPARENT.test(traceparent) ? { ...this.#headers, traceparent } : this.#headers;
     const limit = Math.min(options.timeoutMs ?? this.timeoutMs, RETRY_WINDOW_MS);
     const elapsed = stopwatch();
@@ -93,10 +98,15 @@ export class Transport {
     const untrusted = new Set<number>();
     let uncertain = false;
     let error = new UnavailableError("The timeout passed before the request was sent.");
-    for (let attempts = 0; elapsed() < limit; ) {
+    for (let attempts = 0; elapsed() < limit && !signal?.aborted; ) {
       const index = (first + attempts) % count;
       const endpoint = this.#endpoints[index]!;
-      const attempt = await this.#exchange(endpoint, path, body, headers, limit - elapsed());
+
+      // The Redis and Kafka ports close the connection without an answer, as a member does that crashes in a commit.
+      // A write therefore keeps its body until the endpoint has shown that it speaks HTTP.
+      const isNew = !this.#speaksHttp.has(endpoint);
+      const all = isNew && options.writes ? { ...headers, expect: "100-continue" } : headers;
+      const attempt = await this.#exchange(endpoint, path, body, all, limit - elapsed(), signal);
       if ("error" in attempt) {
         const cause = attempt.error;
         if (attempt.isUntrusted && untrusted.add(index).size === count) {
@@ -104,13 +114,15 @@ export class Transport {
           break;
         }
         uncertain ||= attempt.wasSent;
-        error = new UnavailableError(`${endpoint.host} did not answer: ${cause.message}`, { cause });
+        const hint = this.#speaksHttp.has(endpoint) ? "" : ` (${WRONG_PORT})`;
+        error = new UnavailableError(`${endpoint.host} did not answer: ${cause.message}${hint}`, { cause });
       } else {
         const { status } = attempt;
         const answer = answerOf(attempt.text);
         const {
           code = "unexpected",
-          message = `${endpoint.host} answered with the status ${status}. Check that it is a client port of Quorate.`,
+          message = `${endpoint.host} answered with the status ${status}. ${WRONG_PORT}`,
+          missing,
         } = answer?.error ?? {};
         const ok = status === 200 && answer !== undefined && (expects === undefined || expects in answer);
         if (ok || (status === 409 && code === "condition-failed")) {
@@ -119,14 +131,14 @@ export class Transport {
         }
         if ((status >= 300 && status < 500 && status !== 429) || status === 507) {
           uncertain ||= code === "outcome-lost";
-          error = new RefusedError(status, code, message);
+          error = new RefusedError(status, code, message, missing);
           break;
         }
         uncertain ||= status !== 429;
         error = new UnavailableError(message);
       }
       this.#preferred = (index + 1) % count;
-      if (options.givesUp?.()) {
+      if (options.givesUp?.() || signal?.aborted) {
         break;
       }
       if (++attempts % count === 0) {
@@ -136,31 +148,53 @@ export class Transport {
 
     // A refusal says nothing about an earlier attempt, which may still commit.
     if (options.writes && uncertain) {
-      const message = `The transaction may have committed, or may still commit. Last error: ${error.message}`;
-      throw new OutcomeUnknownError(message, { cause: error });
+      const reason = signal?.aborted ? "The call was cancelled." : `Last error: ${error.message}`;
+      throw new OutcomeUnknownError(`The transaction may have committed, or may still commit. ${reason}`, {
+        cause: signal?.aborted ? signal.reason : error,
+      });
     }
+    signal?.throwIfAborted();
     throw error;
   }
 
-  #exchange(endpoint: URL, path: string, body: Buffer, headers: Record<string, string>, leftMs: number) {
+  #exchange(
+    endpoint: URL,
+    path: string,
+    body: Buffer,
+    headers: Record<string, string>,
+    leftMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<Attempt> {
     return new Promise<Attempt>((resolve) => {
       const isSecure = endpoint.protocol === "https:";
       const request = (isSecure ? https : http).request(endpoint, {
         method: "POST",
         path: endpoint.pathname.replace(/\/+$/, "") + path,
-        headers,
+        headers: { ...headers, "content-length": body.length },
         agent: isSecure ? this.#secure : this.#plain,
       });
       const expire = () => request.destroy(new Error("The time is up."));
       let timer = setTimeout(expire, Math.min(leftMs, CONNECT_TIMEOUT_MS));
+      let continueTimer: NodeJS.Timeout | undefined;
       let wasSent = false;
+      const send = () => {
+        if (!wasSent && !request.destroyed) {
+          wasSent = true;
+          request.end(body);
+        }
+      };
       const connected = () => {
-        wasSent = true;
         clearTimeout(timer);
         timer = setTimeout(expire, Math.min(leftMs, ANSWER_TIMEOUT_MS));
+        continueTimer = headers.expect ? setTimeout(send, CONTINUE_TIMEOUT_MS) : void send();
+      };
+      const finish = () => {
+        clearTimeout(timer);
+        clearTimeout(continueTimer);
+        signal?.removeEventListener("abort", expire);
       };
       const fail = (error: Error) => {
-        clearTimeout(timer);
+        finish();
         const { socket } = request;
         resolve({ error, wasSent, isUntrusted: socket instanceof TLSSocket && Boolean(socket.authorizationError) });
       };
@@ -172,7 +206,13 @@ export class Transport {
         }
       });
       request.on("error", fail);
+      request.on("continue", () => {
+        this.#speaksHttp.add(endpoint);
+        send();
+      });
       request.on("response", (response) => {
+        this.#speaksHttp.add(endpoint);
+        clearTimeout(continueTimer);
         const chunks: Buffer[] = [];
         response.on("data", (chunk: Buffer) => {
           chunks.push(chunk);
@@ -180,11 +220,14 @@ export class Transport {
         });
         response.on("error", fail);
         response.on("end", () => {
-          clearTimeout(timer);
+          finish();
+          if (!wasSent) {
+            request.destroy(); // The server still waits for the body.
+          }
           resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString() });
         });
       });
-      request.end(body);
+      signal?.addEventListener("abort", expire);
     });
   }
 }
@@ -202,7 +245,7 @@ function endpointOf(text: string, wantsTls: boolean): URL {
   return url;
 }
 
-function answerOf(text: string): { error?: { code?: string; message?: string } } | undefined {
+function answerOf(text: string): { error?: { code?: string; message?: string; missing?: string } } | undefined {
   try {
     const answer = parse(text);
     return typeof answer === "object" && answer !== null ? answer : undefined;

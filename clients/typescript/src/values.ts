@@ -1,5 +1,6 @@
 // Converts between JavaScript's values and the JSON of the HTTP API.
 import { isUtf8 } from "node:buffer";
+import { isUint8Array } from "node:util/types";
 import { numberText } from "./json.js";
 
 /** A key, a value or an argument. A string is stored as UTF-8, and a number as its decimal text. */
@@ -23,7 +24,7 @@ export function encode(value: Value): Encoded {
   if (typeof value === "number" || typeof value === "bigint") {
     return numberText(value);
   }
-  if (value instanceof Uint8Array) {
+  if (isUint8Array(value)) {
     return isUtf8(value) ? utf8.decode(value) : { base64: Buffer.from(value).toString("base64") };
   }
   const type = value === null ? "null" : typeof value;

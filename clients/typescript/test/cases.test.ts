@@ -10,6 +10,7 @@ interface Step {
   returns?: unknown;
   result?: unknown;
   throws?: true;
+  catch?: true;
 }
 
 interface Case {
@@ -46,9 +47,35 @@ async function commit(parts: unknown[]): Promise<void> {
   assert.equal(status, 200, answer);
 }
 
-function perform(tx: quorate.Transaction, step: Step): unknown {
+type Seen = [Step, unknown][];
+
+async function performAll(tx: quorate.Transaction, steps: Step[], seen: Seen, meet?: () => unknown): Promise<void> {
+  for (const step of steps) {
+    let value: unknown;
+    try {
+      value = step.do[0] === "meet" ? meet?.() : perform(tx, step, seen);
+      value = value instanceof Promise ? await value : value;
+    } catch (error) {
+      if (!step.throws && !step.catch) {
+        throw error;
+      }
+      value = error;
+    }
+    seen.push([step, value]);
+  }
+}
+
+function together(tx: quorate.Transaction, pieces: Step[][], seen: Seen): Promise<unknown> {
+  const waiting: (() => void)[] = [];
+  const meet = () =>
+    new Promise<void>((resolve) => waiting.push(resolve) === pieces.length && waiting.forEach((one) => one()));
+  return Promise.all(pieces.map((steps) => performAll(tx, steps, seen, meet)));
+}
+
+function perform(tx: quorate.Transaction, step: Step, seen: Seen): unknown {
   const [action, ...args] = native(step.do) as [string, never, never, never, never];
-  const [a, b, c, d] = args;
+  const [a, b, c, d, e] = args as never[] as [never, never, never, never, never];
+  const inner = (other: quorate.Transaction) => performAll(other, step.do[1] as Step[], seen);
   const actions: Record<string, () => unknown> = {
     "etcd.get": () => (typeof step.returns === "object" ? tx.etcd().getBytes(a) : tx.etcd().get(a)),
     "etcd.put": () => tx.etcd().put(a, b),
@@ -67,6 +94,16 @@ function perform(tx: quorate.Transaction, step: Step): unknown {
     "kafka.require": () => tx.kafka().requireOffset(a, b, c, d),
     "queues.publish": () => tx.queues().publish(a, b, c, d),
     "queues.topic": () => tx.queues().publishToTopic(a, b, { attributes: { n: c, to: [d] } }),
+    "etcd.add": async () => tx.etcd().put(a, Number(await tx.etcd().get(a)) + b),
+    "redis.add": async () => tx.redis().set(a, Number(await tx.redis().get(a)) + b),
+    "redis.delete": () => tx.redis().del(...args),
+    "dynamodb.putIf": () => tx.dynamodb().put(a, c, { key: b, condition: d, values: e ?? undefined }),
+    "dynamodb.updateIf": () => tx.dynamodb().update(a, b, c, { ConditionExpression: d, ExpressionAttributeValues: e }),
+    "dynamodb.deleteIf": () => tx.dynamodb().delete(a, b, { condition: c, values: d }),
+    together: () => together(tx, step.do.slice(1) as Step[][], seen),
+    nested: () => connect().transaction(inner),
+    independent: () => connect().transaction(inner, { independent: true }),
+    useResult: () => tx.etcd().put(a, `${tx.redis().incrBy(a, 1)}`),
     other: () => commit(step.do.slice(1)),
     abort: () => tx.abort(a),
     throw: () => Promise.reject(new OwnError()),
@@ -80,6 +117,9 @@ function outcomeOf(error: unknown, expected: string): string {
     [error instanceof quorate.RefusedError && error.status === 400 && expected === "refused", "refused"],
     [error instanceof quorate.ConditionFailedError, "condition-failed"],
     [error instanceof quorate.OutcomeUnknownError, "unknown"],
+    [error instanceof quorate.ConcurrentUseError, "concurrent-use"],
+    [error instanceof quorate.NestedTransactionError, "nested"],
+    [error instanceof quorate.PendingResultError, "misuse"],
     [error instanceof OwnError, "thrown"],
   ];
   return outcomes.find(([matches]) => matches)?.[1] ?? String(error);
@@ -98,14 +138,11 @@ for (const template of JSON.parse(source) as Case[]) {
     if (one.setup) {
       await commit(one.setup);
     }
-    const seen: [Step, unknown][] = [];
+    const seen: Seen = [];
     let runs = 0;
     const outcome = await connect(proxy?.url)
       .transaction(async (tx) => {
-        for (const step of one.runs[runs++]!) {
-          const done = Promise.resolve(perform(tx, step));
-          seen.push([step, await (step.throws ? done.catch((error: unknown) => error) : done)]);
-        }
+        await performAll(tx, one.runs[runs++]!, seen);
         return "committed";
       })
       .catch((error) => outcomeOf(error, one.outcome));

@@ -48,6 +48,13 @@ test("a slow handler does not delay the heartbeat", async (t) => {
   assert.deepEqual(await consume(t, [[0, 1]], [], calls), ["receive", "commit 0 true", "receive", "leave"]);
 });
 
+test("a missing table ends the consumer, and blames no record", async (t) => {
+  const calls: string[] = [];
+  const refusal: Answer = [400, '{"error":{"code":"invalid","missing":"table"}}'];
+  await assert.rejects(consume(t, [[0]], [refusal], calls), { missing: "table" });
+  assert.deepEqual(calls, ["receive", "commit 0 true", "leave"]);
+});
+
 test("a missing right ends the consumer", async (t) => {
   const calls: string[] = [];
   await assert.rejects(consume(t, [[0]], [error(403, "permission-denied")], calls), quorate.RefusedError);
@@ -67,7 +74,8 @@ async function mockQueue(t: TestContext, values: string[], deliveries: number, s
         stop.abort();
       }
       const fields = { deliveries, visibilitySeconds: 30, headers: {}, acknowledge: { then: [["ack", "r"]] } };
-      const messages = values.splice(0, 1).map((value) => ({ receipt: unique(), value, ...fields }));
+      const properties = { messageId: "m", replyTo: "back" };
+      const messages = values.splice(0, 1).map((value) => ({ receipt: unique(), value, ...fields, ...properties }));
       return [200, JSON.stringify({ messages })];
     }
     seen.rejections += Number(path.endsWith("reject"));
@@ -76,7 +84,7 @@ async function mockQueue(t: TestContext, values: string[], deliveries: number, s
       : [200, '{"committed":true,"deadLetters":"dead"}'];
   });
   const onWarning = (text: string) => seen.warnings.push(text);
-  const handle: quorate.Handler<quorate.Message> = (message) => {
+  const handle: quorate.Handler<quorate.QueueMessage> = (message) => {
     seen.runs++;
     assert.notEqual(message.text(), "poison", "It is poison.");
   };
@@ -126,6 +134,37 @@ test("ten dead letters in a row end the consumer", async (t) => {
   const { seen, run } = await mockQueue(t, ["poison", "good", ...Array<string>(11).fill("poison")], 3);
   await assert.rejects(run(), { name: "TooManyDeadLettersError", message: /It is poison/ });
   assert.equal(seen.rejections, 11);
+});
+
+test("a mistake of the program ends the consumer, and blames no message", async (t) => {
+  const mistakes: [quorate.Handler<unknown>, typeof quorate.QuorateError][] = [
+    [() => connect().transaction(() => undefined), quorate.NestedTransactionError],
+    [async (_, tx) => void (await tx.redis().del("k")), quorate.PendingResultError],
+  ];
+  for (const [handler, expected] of mistakes) {
+    const { seen, run } = await mockQueue(t, ["good"], 3);
+    await assert.rejects(run(handler), expected);
+    assert.equal(seen.rejections, 0);
+  }
+});
+
+test("each attempt gets the message as it was received", async (t) => {
+  const { seen, run } = await mockQueue(t, ["good"], 2);
+  const values: unknown[] = [];
+  await run((message) => {
+    values.push([message.value?.[0], message.replyTo]);
+    message.value?.fill(0);
+    assert.equal(values.length, 2);
+  });
+  assert.deepEqual(values, [[103, "back"], [103, "back"]]);
+  assert.deepEqual(seen.warnings, ["A message failed in attempt 2 of 3: message m of the queue q."]);
+});
+
+test("a handler that hangs is reported", async (t) => {
+  const { seen, run } = await mockQueue(t, ["good"], 1);
+  const intervals = t.mock.method(globalThis, "setInterval");
+  await run(() => intervals.mock.calls.at(-1)?.arguments[0]?.());
+  assert.match(seen.warnings.join(), /has not ended after .*: message m of the queue q/);
 });
 
 test("a write after the handler has returned ends the consumer", async (t) => {

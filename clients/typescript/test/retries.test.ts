@@ -70,6 +70,38 @@ test("a timeout without a possible commit is no unknown outcome", async (t) => {
   await assert.rejects(client.transaction((tx) => tx.redis().get("n")), quorate.UnavailableError);
 });
 
+test("a port that does not speak HTTP has committed nothing", async (t) => {
+  for (const answer of ["", "-ERR unknown command\r\n"]) {
+    let now = Date.now();
+    t.mock.method(Date, "now", () => now);
+    const server = net.createServer((socket) => {
+      now += 200_000;
+      socket.on("error", () => undefined).once("data", () => socket.end(answer));
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    t.after(() => server.close());
+    const client = connect(`127.0.0.1:${(server.address() as net.AddressInfo).port}`);
+    await assert.rejects(client.transaction(write), { name: "UnavailableError", message: /client port of Quorate/ });
+  }
+});
+
+test("a cancelled call sends nothing more, and is unknown only after its commit was sent", async (t) => {
+  let stop = new AbortController();
+  const { url, requests } = await mock(t, () => new Promise(() => stop.abort()));
+  const callbacks: [(tx: quorate.Transaction) => unknown, string, number][] = [
+    [(tx) => [write(tx), stop.abort()], "AbortError", 0],
+    [() => new Promise(() => stop.abort()), "AbortError", 0],
+    [(tx) => tx.redis().get("n").catch(() => tx.redis().get("m")), "AbortError", 1],
+    [write, "OutcomeUnknownError", 2],
+  ];
+  for (const [callback, name, count] of callbacks) {
+    stop = new AbortController();
+    await assert.rejects(connect(url).transaction(callback, { signal: stop.signal }), { name });
+    assert.equal(requests.length, count);
+  }
+  await assert.rejects(connect(url).transaction(() => assert.fail(), { signal: stop.signal }), { name: "AbortError" });
+});
+
 test("conflicts end at the timeout", async (t) => {
   const { url, requests } = await slowMock(t, 25, [200, '{"committed":true,"parts":[{"results":["1"]}]}'], CONFLICT);
   const callback = async (tx: quorate.Transaction) => [await tx.redis().get("n"), write(tx)];

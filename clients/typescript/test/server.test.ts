@@ -46,6 +46,51 @@ test("a wrong key cannot make one item replace another", async () => {
   await assert.rejects(connect().transaction(write), quorate.RefusedError);
 });
 
+test("Redis reads of JSON, of an expiry time and of a field beside a changed one", async () => {
+  const [client, k] = [connect(), unique()];
+  await client.transaction((tx) => [tx.redis().execute("JSON.SET", k, "$", "[1]"), tx.redis().hSet(`${k}h`, { b: 2 })]);
+  const values = await client.transaction((tx) => {
+    const r = tx.redis();
+    r.hIncrBy(`${k}h`, "a", 1);
+    return Promise.all([r.read("JSON.GET", k), r.read("EXPIRETIME", k), r.hGet(`${k}h`, "b")]);
+  });
+  assert.deepEqual(values, ["[1]", -1n, "2"]);
+  await assert.rejects(client.transaction((tx) => tx.redis().read("TTL", k)), /Read EXPIRETIME/);
+});
+
+test("a Redis value of more than half the size limit can be changed", async () => {
+  const [client, k] = [connect(), unique()];
+  await client.transaction((tx) => tx.redis().set(k, "ä".repeat(1_150_000)));
+  const length = await client.transaction(async (tx) => {
+    tx.redis().set(k, `${await tx.redis().get(k)}!`);
+    return tx.redis().execute("STRLEN", k);
+  });
+  assert.equal(length.value, 2_300_001n);
+});
+
+test("a name with a dot is read, and a nested path is refused", async () => {
+  const [client, key] = [connect(), { id: { S: unique() } }];
+  await client.transaction((tx) => tx.dynamodb().put("items", { ...key, "a.b": { N: "1" }, address: { M: {} } }));
+  const read = (name: string) => client.transaction((tx) => tx.dynamodb().get("items", key, [name]));
+  assert.deepEqual([await read("a.b"), await read("c.d")], [{ "a.b": { N: "1" } }, {}]);
+  await assert.rejects(read("address.city"), /nested path/);
+});
+
+test("a put with a condition finds the key after a read of its table", async () => {
+  const [client, item] = [connect(), { id: { S: unique() }, n: { N: "1" } }];
+  const create = (tx: quorate.Transaction) =>
+    tx.dynamodb().put("items", item, { ConditionExpression: "attribute_not_exists(#i)", names: { "#i": "id" } });
+  await assert.rejects(client.transaction(create), /the option key/);
+  const readAndCreate = (tx: quorate.Transaction) => tx.dynamodb().get("items", { id: item.id }).then(() => create(tx));
+  await client.transaction(readAndCreate);
+  await assert.rejects(client.transaction(readAndCreate), quorate.ConditionFailedError);
+});
+
+test("a refusal names the kind of thing that is missing", async () => {
+  const produce = (tx: quorate.Transaction) => tx.kafka().produce("missing", { value: "v" });
+  await assert.rejects(connect().transaction(produce), { status: 400, missing: "topic" });
+});
+
 test("logins", async () => {
   await useVault(connect(undefined, { user: "root", password: "pä:ss" }));
   await useVault(connect(undefined, { token: setting("TOKEN") }));

@@ -1,6 +1,6 @@
 // Reaches the real server, which ClientLibraryTests.cs starts, and runs mock members on loopback.
 import assert from "node:assert/strict";
-import { randomInt } from "node:crypto";
+import { createHash, randomInt } from "node:crypto";
 import { once } from "node:events";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
@@ -24,6 +24,12 @@ export const CONFLICT: Answer = [409, '{"error":{"code":"condition-failed"},"fai
 export const TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 
 export const error = (status: number, code: string): Answer => [status, JSON.stringify({ error: { code } })];
+
+/** Returns a generator of integers below a limit, which always gives the same ones for a seed. */
+export function seeded(seed: number): (limit: number) => number {
+  let count = 0;
+  return (limit) => createHash("sha256").update(`${seed} ${count++}`).digest().readUInt32BE() % limit;
+}
 
 export const unique = () => String(randomInt(1e11, 1e12));
 

@@ -1,0 +1,160 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import { setMaxListeners } from "node:events";
+import { setImmediate } from "node:timers/promises";
+import { ConcurrentUseError, QuorateError } from "./errors.js";
+import { type Access, History, type Step } from "./history.js";
+import type { Answer, Transport } from "./transport.js";
+import { handleRejections } from "./turns.js";
+
+export interface Outcome {
+  parts?: { results: unknown[] }[];
+  failed?: { part: number; condition?: number; operation?: number }[];
+}
+
+interface OpenRead {
+  arrived: Promise<unknown>;
+  answer: () => void;
+  reject: (error: unknown) => void;
+}
+
+const context = new AsyncLocalStorage<{ run: Run; step: Step }>();
+
+/**
+ * One run of a callback. It sends reads in parallel, but hands out one answer in each turn of the event loop. The reads
+ * that follow from an answer come first, so pieces of work that wait only for the transaction run one after the other.
+ */
+export class Run {
+  /** True once the callback has ended. */
+  isClosed = false;
+  /** The first error that keeps this run from committing, even if the callback catches it. */
+  failure: { error: unknown } | undefined;
+  onLateUse: (() => void) | undefined;
+  readonly #history = new History();
+  readonly #reads: OpenRead[] = [];
+  readonly #failed = new AbortController();
+  #newReads = 0; // The reads since the last answer, which stand at the front
+  #isAnswering = false;
+
+  constructor(
+    private readonly transport: Transport,
+    private readonly traceparent: string | undefined,
+  ) {
+    setMaxListeners(0, this.#failed.signal);
+  }
+
+  /** True in a callback that has not ended, and in all work that it has started. */
+  static get isInCallback(): boolean {
+    return context.getStore()?.run.isClosed === false;
+  }
+
+  get hasOpenReads(): boolean {
+    return this.#reads.length > 0;
+  }
+
+  enter<T>(callback: () => T): T {
+    return context.run({ run: this, step: this.#history.begin(undefined, []) }, callback);
+  }
+
+  /** Makes the run fail with this error, unless it has failed before. Its reads fail, and its writes have no effect. */
+  fail(error: unknown): void {
+    if (!this.failure) {
+      this.failure = { error };
+      this.#failed.abort(error);
+      this.#reads.splice(0).forEach((read) => read.reject(error));
+    }
+    // The caller gets the failure. It must not also end the process through a piece of work that nothing awaits.
+    handleRejections(() => context.getStore()?.run === this);
+  }
+
+  checkOpen(): void {
+    if (this.isClosed) {
+      this.onLateUse?.();
+      if (!this.failure) {
+        throw new QuorateError("A transaction cannot be used after its callback has returned. Await all its reads.");
+      }
+    }
+    if (this.failure) {
+      this.fail(this.failure.error);
+    }
+  }
+
+  /** Returns the result of `evaluate`, which runs when the request has ended and it is this read's turn. */
+  read<T>(accesses: readonly Access[], request: () => Promise<unknown> | undefined, evaluate: () => T): Promise<T> {
+    this.checkOpen();
+    if (this.failure) {
+      throw this.failure.error;
+    }
+    const arrived = Promise.allSettled([request()]);
+    const step = this.#begin(accesses);
+    return new Promise((resolve, reject) => {
+      const answer = () => {
+        try {
+          resolve(evaluate());
+        } catch (error) {
+          reject(error);
+        }
+        this.#apply(step);
+      };
+      this.#reads.splice(this.#newReads++, 0, { arrived, answer, reject });
+      if (!this.#isAnswering) {
+        void this.#answerReads();
+      }
+    });
+  }
+
+  noteWrite(accesses: readonly Access[]): void {
+    this.checkOpen();
+    if (!this.failure) {
+      this.#apply(this.#begin(accesses));
+    }
+  }
+
+  post(parts: object[], options: { id?: string | undefined; signal?: AbortSignal | undefined }) {
+    const { id, signal } = options;
+    const all = { expects: "committed", writes: id !== undefined, traceparent: this.traceparent, signal };
+    return this.transport.post<Outcome>("/v1/transactions", { id, parts }, all);
+  }
+
+  /** Sends a read of the callback, which ends when the run fails. */
+  postRead(part: object): Promise<Answer<Outcome>> {
+    return this.post([part], { signal: this.#failed.signal });
+  }
+
+  /** Returns nothing if a library has lost the context, because the step's place in the history is then unknown. */
+  #begin(accesses: readonly Access[]): Step | undefined {
+    const current = context.getStore();
+    if (current?.run !== this) {
+      return undefined;
+    }
+    const step = this.#history.begin(current.step, accesses);
+    context.enterWith({ run: this, step });
+    return step;
+  }
+
+  #apply(step: Step | undefined): void {
+    const access = step && this.#history.apply(step);
+    if (access) {
+      this.fail(
+        new ConcurrentUseError(
+          `Concurrent work in one callback used ${access.key} in the keyspace ${access.keyspace}, and a write could ` +
+            "be lost, so nothing changed. Run the pieces one after the other, and read the key again in each.",
+        ),
+      );
+    }
+  }
+
+  async #answerReads(): Promise<void> {
+    this.#isAnswering = true;
+    for (let next = this.#reads[0]; next; next = this.#reads[0]) {
+      await next.arrived;
+      await setImmediate();
+      if (next === this.#reads[0]) {
+        this.#reads.shift();
+        this.#newReads = 0;
+        next.answer();
+        await setImmediate();
+      }
+    }
+    this.#isAnswering = false;
+  }
+}
