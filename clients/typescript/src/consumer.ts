@@ -79,6 +79,9 @@ export class Consumer<M extends Message> {
     if (!(this.#maxAttempts >= 1 && this.#maxDeadLetters >= 1) || typeof handler !== "function") {
       throw new TypeError("The handler must be a function, and maxAttempts and maxConsecutiveDeadLetters at least 1.");
     }
+    if (options.signal && typeof options.signal.aborted !== "boolean") {
+      throw new TypeError("The option signal must be an AbortSignal, such as the signal of an AbortController.");
+    }
     if (!Number.isInteger(maxBatchSize) || maxBatchSize < 1 || maxBatchSize > MAX_BATCH_SIZE) {
       throw new RangeError(`maxBatchSize must be an integer from 1 to ${MAX_BATCH_SIZE}.`);
     }

@@ -73,7 +73,7 @@ export class DynamoDbPart extends Part {
   async get(table: string, key: Item, attributes?: readonly string[]): Promise<Item | null> {
     const keyNames = Object.keys(key);
     const [keyName] = keyNames;
-    if (keyName === undefined || !(attributes === undefined || Array.isArray(attributes))) {
+    if (keyName === undefined || !Array.isArray(attributes ?? [])) {
       throw new TypeError("Pass the item's primary key, and an array with the names of the attributes to read.");
     }
     const names = attributes?.slice();

@@ -59,7 +59,7 @@ export class History {
 
   /** Records that a step takes effect now. Returns the access that concurrent work has disturbed, if there is one. */
   apply(step: Step): Access | undefined {
-    const disturbed = this.#interleaved(step) ?? this.#outdated(step);
+    const disturbed = this.#overtaken(step) ?? this.#interleaved(step) ?? this.#outdated(step);
     step.time = this.#done.push(step) - 1;
     const turn = this.#currentTurn();
     turn.last = step;
@@ -75,9 +75,16 @@ export class History {
     return this.#turn;
   }
 
-  /** Looks for a step of another piece that conflicts with an earlier step of this piece, or with its open read. */
+  /** Looks for a write that followed this read at once. The program may want the value before it, or after it. */
+  #overtaken(step: Step): Access | undefined {
+    const write = this.#done.slice(step.began).find((one) => one.stretch === step.stretch && conflictOf(step, one));
+    return write && conflictOf(step, write);
+  }
+
+  /** Looks for a step of another piece that conflicts with an earlier step of this piece. */
   #interleaved(step: Step): Access | undefined {
-    const others = this.#done.slice(step.parent?.began).filter((other) => other !== step.parent);
+    const { time = 0, began } = step.parent ?? {};
+    const others = this.#done.slice(time === Infinity ? began : time + 1); // The parent has checked the earlier ones.
     const lineage = others.length > 0 ? lineageOf(step) : [];
     const places = new Map(lineage.map((one, place) => [one, place]));
     for (const other of others.filter((one) => !places.has(one))) {
@@ -91,9 +98,7 @@ export class History {
         if (place >= fork && own.stretch !== branch.stretch) {
           break;
         }
-        // A write that follows a read at once may be meant to come after it, or before it.
-        const isEarlier = own === step ? other.stretch === step.stretch && fork === 0 : own.time < other.time;
-        const access = isEarlier && conflictOf(own, other);
+        const access = own.time < other.time && conflictOf(own, other);
         if (access) {
           return access;
         }

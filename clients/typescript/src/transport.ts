@@ -116,6 +116,8 @@ export class Transport {
         uncertain ||= attempt.wasSent;
         const hint = this.#speaksHttp.has(endpoint) ? "" : ` (${WRONG_PORT})`;
         error = new UnavailableError(`${endpoint.host} did not answer: ${cause.message}${hint}`, { cause });
+      } else if (attempt.status === 417 && all !== headers) {
+        continue; // A proxy has refused the header "Expect".
       } else {
         const { status } = attempt;
         const answer = answerOf(attempt.text);

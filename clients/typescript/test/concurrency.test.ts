@@ -181,6 +181,20 @@ test("a write of a key whose read is open is refused", async (t) => {
   assert.ok(result instanceof quorate.ConcurrentUseError);
 });
 
+test("a piece that begins with a wait cannot lose its write", async (t) => {
+  const run = await store(t);
+  const result = await run(async (tx) => {
+    let sold: Promise<void> | undefined;
+    const slow = tx.redis().get("a").then(async (stock) => {
+      await sold;
+      await wait(1);
+      tx.redis().set("a", Number(stock) - 3);
+    });
+    await Promise.all([slow, (sold = wait(1).then(() => sell(tx, 4)))]);
+  });
+  assert.ok(result instanceof quorate.ConcurrentUseError);
+});
+
 // The test runner fails on an unhandled rejection.
 test("a failure does not end the process through the other pieces", async (t) => {
   const run = await store(t);

@@ -78,6 +78,7 @@ test("no argument or option is dropped", async (t) => {
     ["transaction", () => undefined, { id: "order-4711" }],
     ["transaction", () => undefined, {}, 1],
     ["consumeTopic", { topic: "t", group: "g", signal, fromBeginning: true }, () => undefined],
+    ["consumeQueue", { queue: "q", signal: new AbortController() }, () => undefined],
     ["consumeQueue", { queue: "q", signal, maxBatchSize: 2 }, () => undefined],
   ];
   for (const [name, ...args] of calls) {

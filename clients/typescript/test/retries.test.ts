@@ -85,6 +85,11 @@ test("a port that does not speak HTTP has committed nothing", async (t) => {
   }
 });
 
+test("a proxy may refuse the header Expect", async (t) => {
+  const { url } = await mock(t, [[417, ""], COMMITTED]);
+  await connect(url).transaction(write);
+});
+
 test("a cancelled call sends nothing more, and is unknown only after its commit was sent", async (t) => {
   let stop = new AbortController();
   const { url, requests } = await mock(t, () => new Promise(() => stop.abort()));
