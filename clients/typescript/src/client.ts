@@ -1,7 +1,9 @@
+import { isDate } from "node:util/types";
 import { checkOptions, checkSurplus, limitArguments } from "./arguments.js";
 import { Consumer, type ConsumerOptions, type Handler } from "./consumer.js";
 import { NestedTransactionError } from "./errors.js";
 import { type QueueMessage, queueMessageOf, recordOf, type TopicRecord } from "./messages.js";
+import { checkId, checkOwnId, Outcomes } from "./outcomes.js";
 import { Run } from "./run.js";
 import { Transaction } from "./transaction.js";
 import { Transport } from "./transport.js";
@@ -28,12 +30,23 @@ export interface ClientOptions {
 }
 
 export interface TransactionOptions {
+  /**
+   * A name for this work, such as an order number, of at most 256 bytes. Within 10 minutes, only one call with this id
+   * commits, and the others fail with an `AlreadyCommittedError`.
+   */
+  id?: string | undefined;
   /** A W3C trace context, which continues into the transaction's records and messages. */
   traceparent?: string | undefined;
   /** Cancels the call. It then fails with the signal's reason, or with an `OutcomeUnknownError` during the commit. */
   signal?: AbortSignal | undefined;
   /** Allows the call inside another callback. It commits in each run of that callback, even if that one aborts. */
   independent?: boolean | undefined;
+}
+
+export interface ResolveOptions {
+  /** When the first call with the id began. A client that has not made that call needs this to answer false. */
+  sentAt?: Date | undefined;
+  signal?: AbortSignal | undefined;
 }
 
 export interface TopicOptions extends ConsumerOptions {
@@ -64,6 +77,7 @@ export interface BatchOptions {
 /** A client of one cluster. It reuses its connections, and an idle client does not keep the process alive. */
 export class Client {
   readonly #transport: Transport;
+  readonly #outcomes: Outcomes;
 
   /** Creates a client without connecting. The endpoints are the members' client URLs, also separated by commas. */
   constructor(endpoints: string | readonly string[], options: ClientOptions = {}, ...surplus: never[]) {
@@ -82,6 +96,7 @@ export class Client {
     const basic = user === undefined ? undefined : `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`;
     const authorization = token === undefined ? basic : `Bearer ${token}`;
     this.#transport = new Transport(endpoints, authorization, options, options.timeoutMs ?? 30_000);
+    this.#outcomes = new Outcomes(this.#transport);
   }
 
   /** Closes the connections. Call it after all transactions and consumers have ended. */
@@ -97,10 +112,27 @@ export class Client {
     callback: (transaction: Transaction) => T,
     options: TransactionOptions = {},
   ): Promise<Awaited<T>> {
-    checkOptions(options, "traceparent", "signal", "independent");
+    checkOptions(options, "id", "traceparent", "signal", "independent");
     checkNesting(options);
-    const { traceparent, signal } = options;
-    return await Transaction.run(this.#transport, callback, { traceparent, signal });
+    const { id, traceparent, signal } = options;
+    if (id !== undefined) {
+      checkOwnId(id);
+    }
+    return await Transaction.run(this.#outcomes, callback, { id, traceparent, signal });
+  }
+
+  /**
+   * Returns whether the transaction with this id has committed, or fails with an `OutcomeUnknownError` again. After
+   * false, it can no longer commit. For a generated id, the client sends the request again, which may commit it.
+   */
+  async resolve(id: string, options: ResolveOptions = {}): Promise<boolean> {
+    checkId(id);
+    checkOptions(options, "sentAt", "signal");
+    const { sentAt, signal } = options;
+    if (sentAt !== undefined && (!isDate(sentAt) || Number.isNaN(sentAt.getTime()))) {
+      throw new TypeError("The option sentAt must be a valid Date.");
+    }
+    return await this.#outcomes.resolve(id, sentAt, signal);
   }
 
   /**
@@ -149,7 +181,8 @@ export class Client {
 
 // A program may pass close as the listener of an event, whose arguments ask for nothing.
 limitArguments(Client.prototype, {
-  close: Infinity, transaction: 2, consumeTopic: 2, consumeTopicBatch: 2, consumeQueue: 2, consumeQueueBatch: 2,
+  close: Infinity, transaction: 2, resolve: 2,
+  consumeTopic: 2, consumeTopicBatch: 2, consumeQueue: 2, consumeQueueBatch: 2,
 });
 
 function checkNesting({ independent }: TransactionOptions): void {

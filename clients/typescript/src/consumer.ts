@@ -1,5 +1,4 @@
 // Applies the messages of a topic or a queue in transactions that also acknowledge them.
-import { randomUUID } from "node:crypto";
 import { BatchSize } from "./batch-size.js";
 import {
   CertificateError,
@@ -11,11 +10,11 @@ import {
   UnavailableError,
 } from "./errors.js";
 import type { Message, Received } from "./messages.js";
+import { Outcomes } from "./outcomes.js";
+import { Receiver, type Source } from "./receiver.js";
 import { isProgramFault, StaleMessageError, Transaction, UnfinishedCallbackError } from "./transaction.js";
 import { backOff, stopwatch, type Transport } from "./transport.js";
 
-const HEARTBEAT_MS = 5_000; // A consumer keeps its partitions only while it receives.
-const LEAVE_TIMEOUT_MS = 5_000;
 const SLOW_HANDLER_MS = 30_000;
 const MIN_RECORDS = 100; // A topic's consumer can receive ahead, because that counts no delivery.
 const MAX_BATCH_SIZE = 1000;
@@ -43,21 +42,12 @@ export interface ConsumerOptions {
 type Outcome = "settled" | "divide" | "receive";
 
 export class Consumer<M extends Message> {
-  readonly #request: {
-    keyspace: string;
-    consumer: string;
-    waitMs: number;
-    topic?: string;
-    queue?: string;
-    cursor?: string;
-    visibilitySeconds?: number;
-  };
+  readonly #receiver: Receiver;
+  readonly #outcomes: Outcomes;
   readonly #size: BatchSize;
   readonly #maxAttempts: number;
   readonly #maxDeadLetters: number;
   readonly #deliveryLimit: number;
-  // A record can arrive again between its attempts, so each partition keeps an offset and its failures.
-  readonly #failures = new Map<number | undefined, { identity: unknown; count: number }>();
   readonly #begunPartitions = new Set<number>();
   #sinceReceive = stopwatch();
   #consecutiveDeadLetters = 0;
@@ -66,13 +56,14 @@ export class Consumer<M extends Message> {
 
   constructor(
     private readonly transport: Transport,
-    source: { keyspace: string } & Record<string, unknown>,
+    private readonly source: Source,
     maxBatchSize: number,
     private readonly parse: (received: Received) => M,
     private readonly handler: Handler<M[]>,
     private readonly options: ConsumerOptions,
   ) {
-    this.#request = { ...source, consumer: randomUUID(), waitMs: 1000 };
+    this.#receiver = new Receiver(transport, source);
+    this.#outcomes = new Outcomes(transport);
     this.#maxAttempts = options.maxAttempts ?? 5;
     this.#maxDeadLetters = options.maxConsecutiveDeadLetters ?? 10;
     this.#deliveryLimit = Math.max(MIN_DELIVERY_LIMIT, this.#maxAttempts);
@@ -103,9 +94,7 @@ export class Consumer<M extends Message> {
       }
       this.#checkFinished();
     } finally {
-      await this.transport
-        .post("/v1/messages/leave", this.#request, { timeoutMs: LEAVE_TIMEOUT_MS, givesUp: () => true })
-        .catch(() => undefined); // The partitions then move after a timeout.
+      await this.#receiver.leave();
     }
   }
 
@@ -120,31 +109,26 @@ export class Consumer<M extends Message> {
 
   #isStopped = (): boolean => this.#unfinished !== undefined || (this.options.signal?.aborted ?? false);
 
-  #mustReceive = (): boolean => "topic" in this.#request && this.#sinceReceive() >= HEARTBEAT_MS;
-
-  #givesUp = (): boolean => this.#isStopped() || this.#mustReceive();
-
   async #receive(): Promise<void> {
-    const isTopic = "topic" in this.#request;
-    const { body } = await this.transport.post<{ cursor?: string | null; messages: Received[] }>(
-      "/v1/messages/receive",
-      { ...this.#request, max: isTopic ? Math.max(MIN_RECORDS, this.#size.max) : this.#size.current },
-      { expects: "messages", givesUp: this.#isStopped },
-    );
+    const max = "topic" in this.source ? Math.max(MIN_RECORDS, this.#size.max) : this.#size.current;
+    const messages = await this.#receiver.receive(max, this.#isStopped);
     this.#sinceReceive = stopwatch();
-    this.#request.cursor = body.cursor ?? this.#request.cursor;
-    for (let rest = body.messages; rest.length > 0 && !this.#isStopped(); ) {
+    await this.#receiver.whileBusy((progress) => this.#settleAll(messages, progress));
+  }
+
+  async #settleAll(messages: Received[], progress: () => void): Promise<void> {
+    for (let rest = messages; rest.length > 0 && !this.#isStopped(); progress()) {
       const first = rest[0]!;
       const batch = this.#nextBatch(rest);
 
       // A crash also counts for all messages of a queue that were received behind the one that caused it.
-      const isBlamed = first.deliveries > this.#deliveryLimit && (isTopic || rest === body.messages);
+      const isBlamed = first.deliveries > this.#deliveryLimit && ("topic" in this.source || rest === messages);
       const outcome = isBlamed ? await this.#reject(first, crashOf(first)) : await this.#settle(batch);
       if (outcome === "settled") {
         rest = rest.slice(batch.length);
         this.#suspects = Math.max(0, this.#suspects - batch.length);
       }
-      if (outcome === "receive" || this.#mustReceive()) {
+      if (outcome === "receive") {
         return;
       }
     }
@@ -169,7 +153,7 @@ export class Consumer<M extends Message> {
       }
     }
     const first = batch[0]!;
-    let outages = 0;
+    let [outages, count] = [0, first.deliveries - 1];
     do {
       try {
         await this.#apply(batch);
@@ -197,17 +181,14 @@ export class Consumer<M extends Message> {
           await this.#waitForCluster(error, ++outages);
           continue;
         }
-        const identity = "topic" in this.#request ? first.offset : first.receipt;
-        const last = this.#failures.get(first.partition);
-        const count = last?.identity === identity ? last.count + 1 : first.deliveries;
-        this.#failures.set(first.partition, { identity, count });
+        count++;
         this.#warn(`A message failed in attempt ${count} of ${this.#maxAttempts}: ${this.#nameOf(batch)}.`, error);
         if (count >= this.#maxAttempts) {
           return this.#reject(first, error);
         }
         await backOff(count, 200);
       }
-    } while (!this.#givesUp());
+    } while (!this.#isStopped());
     return "receive";
   }
 
@@ -219,10 +200,10 @@ export class Consumer<M extends Message> {
     }, SLOW_HANDLER_MS).unref();
     try {
       // Each run gets its own copies, because a handler can change them.
-      await Transaction.run(this.transport, (one) => this.handler(batch.map(this.parse), one), {
+      await Transaction.run(this.#outcomes, (one) => this.handler(batch.map(this.parse), one), {
         traceparent: this.parse(batch[0]!).traceparent,
-        acknowledge: { ...acknowledgementOf(batch), keyspace: this.#request.keyspace },
-        givesUp: this.#givesUp,
+        acknowledge: { ...acknowledgementOf(batch), keyspace: this.source.keyspace },
+        givesUp: this.#isStopped,
         onLateUse: () => (this.#unfinished ??= batch),
         beforeCommit: this.#checkFinished,
       });
@@ -235,8 +216,8 @@ export class Consumer<M extends Message> {
   async #countAttempt({ attempt, partition }: Received): Promise<boolean> {
     if (attempt && !this.#begunPartitions.has(partition)) {
       try {
-        const acknowledge = { ...attempt, keyspace: this.#request.keyspace };
-        await Transaction.run(this.transport, () => undefined, { acknowledge });
+        const acknowledge = { ...attempt, keyspace: this.source.keyspace };
+        await Transaction.run(this.#outcomes, () => undefined, { acknowledge });
       } catch (error) {
         if (error instanceof StaleMessageError) {
           return false;
@@ -252,9 +233,9 @@ export class Consumer<M extends Message> {
   #extendVisibility(stale: Received, error: unknown): void {
     const held = this.#sinceReceive() / 1000;
     // A purge also makes a message stale, and must not shorten the time.
-    if ("queue" in this.#request && 2 * held > (stale.visibilitySeconds ?? this.#request.visibilitySeconds ?? 1)) {
+    if ("queue" in this.source && 2 * held > (stale.visibilitySeconds ?? this.source.visibilitySeconds ?? 1)) {
       const seconds = Math.min(Math.ceil(2 * held), MAX_VISIBILITY_SECONDS);
-      this.#request.visibilitySeconds = seconds;
+      this.source.visibilitySeconds = seconds;
       const text = `The consumer lost a message after ${held.toFixed(1)} s, and now hides messages for ${seconds} s`;
       this.#warn(`${text}: ${this.#nameOf([stale])}.`, error);
     }
@@ -264,7 +245,7 @@ export class Consumer<M extends Message> {
     const reason = Buffer.from(String(error).slice(0, MAX_REASON)).toString(); // Replaces half of a surrogate pair.
     const { ok, body } = await this.transport.post<{ deadLetters: string }>(
       "/v1/messages/reject",
-      { keyspace: this.#request.keyspace, receipt: received.receipt, reason },
+      { keyspace: this.source.keyspace, receipt: received.receipt, reason },
       { expects: "deadLetters" },
     );
     if (!ok) {
@@ -285,13 +266,13 @@ export class Consumer<M extends Message> {
 
   async #waitForCluster(error: unknown, outages: number): Promise<void> {
     if (!this.#isStopped()) {
-      this.#warn(`The consumer of ${this.#request.topic ?? this.#request.queue} will try again.`, error);
+      this.#warn(`The consumer of ${this.source.topic ?? this.source.queue} will try again.`, error);
       await backOff(outages, 200);
     }
   }
 
   #nameOf(batch: Received[]): string {
-    const { topic, queue } = this.#request;
+    const { topic, queue } = this.source;
     const { partition, offset, messageId } = batch[0]!;
     const name = topic === undefined
       ? `message ${messageId} of the queue ${queue}`

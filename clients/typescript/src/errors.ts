@@ -3,8 +3,23 @@ export class QuorateError extends Error {
   override name = this.constructor.name;
 }
 
-/** The transaction may have committed, or may still commit. Read its keys before you run it again. */
-export class OutcomeUnknownError extends QuorateError {}
+/** The transaction may have committed, or may still commit. Pass `id` to `Client.resolve` to find out. */
+export class OutcomeUnknownError extends QuorateError {
+  /** The caller's id, or else a generated one. */
+  readonly id: string;
+
+  constructor(message?: string, options?: { cause?: unknown; id?: string }) {
+    super(message, options);
+    this.id = options?.id ?? "";
+  }
+}
+
+/** Another call with the same id has committed, so this one changed nothing. */
+export class AlreadyCommittedError extends QuorateError {
+  constructor(readonly id: string) {
+    super(`A transaction with the id ${id} has already committed.`);
+  }
+}
 
 /** No member could serve the request before the timeout. */
 export class UnavailableError extends QuorateError {}

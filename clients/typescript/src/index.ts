@@ -1,5 +1,12 @@
 export { Client } from "./client.js";
-export type { BatchOptions, ClientOptions, QueueOptions, TopicOptions, TransactionOptions } from "./client.js";
+export type {
+  BatchOptions,
+  ClientOptions,
+  QueueOptions,
+  ResolveOptions,
+  TopicOptions,
+  TransactionOptions,
+} from "./client.js";
 export type { ConsumerOptions, Handler } from "./consumer.js";
 export type { AttributeValue, DynamoDbPart, Item, Placeholders, PutOptions, WriteOptions } from "./dynamodb.js";
 export * from "./errors.js";

@@ -89,7 +89,7 @@ export class Draft {
     const name = stringify(json);
     let request = this.#requests.get(name);
     if (!request) {
-      request = this.run.postRead(this.toJson([], [{ json }])).then(({ body }) => {
+      request = this.run.post([this.toJson([], [{ json }])]).then(({ body }) => {
         const result = body.parts?.[0]?.results[0];
         if (result === undefined) {
           throw new UnavailableError("The server omitted the result of a read, because it was too large.");

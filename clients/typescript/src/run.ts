@@ -9,6 +9,7 @@ import { handleRejections } from "./turns.js";
 export interface Outcome {
   parts?: { results: unknown[] }[];
   failed?: { part: number; condition?: number; operation?: number }[];
+  error?: { code?: string; epoch?: unknown };
 }
 
 interface OpenRead {
@@ -109,15 +110,10 @@ export class Run {
     }
   }
 
-  post(parts: object[], options: { id?: string | undefined; signal?: AbortSignal | undefined }) {
-    const { id, signal } = options;
-    const all = { expects: "committed", writes: id !== undefined, traceparent: this.traceparent, signal };
-    return this.transport.post<Outcome>("/v1/transactions", { id, parts }, all);
-  }
-
-  /** Sends a read of the callback, which ends when the run fails. */
-  postRead(part: object): Promise<Answer<Outcome>> {
-    return this.post([part], { signal: this.#failed.signal });
+  /** Sends parts that write nothing. By default, the request ends when the run fails. */
+  post(parts: object[], { signal }: { signal: AbortSignal | undefined } = this.#failed): Promise<Answer<Outcome>> {
+    const options = { expects: "committed", traceparent: this.traceparent, signal };
+    return this.transport.post("/v1/transactions", { parts }, options);
   }
 
   /** Returns nothing if a library has lost the context, because the step's place in the history is then unknown. */

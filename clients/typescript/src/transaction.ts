@@ -1,24 +1,27 @@
-import { randomUUID } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
 import { isGeneratorObject, isPromise } from "node:util/types";
 import { limitArguments } from "./arguments.js";
 import { DynamoDbPart } from "./dynamodb.js";
 import {
   AbortedError,
+  AlreadyCommittedError,
   ConditionFailedError,
   ConflictError,
   NestedTransactionError,
+  OutcomeUnknownError,
   PendingResultError,
   QuorateError,
+  RefusedError,
   UnavailableError,
 } from "./errors.js";
 import { EtcdPart } from "./etcd.js";
 import { KafkaPart } from "./kafka.js";
+import type { Call, Outcomes } from "./outcomes.js";
 import { Draft, type Part } from "./part.js";
 import { QueuePart } from "./queues.js";
 import { RedisPart } from "./redis.js";
 import { Run } from "./run.js";
-import { backOff, stopwatch, type Transport } from "./transport.js";
+import { backOff, stopwatch } from "./transport.js";
 
 /** The message that a consumer wanted to acknowledge has been applied or delivered again. */
 export class StaleMessageError extends Error {}
@@ -33,6 +36,12 @@ export function isProgramFault(error: unknown): boolean {
   return [UnfinishedCallbackError, NestedTransactionError, PendingResultError].some((type) => error instanceof type);
 }
 
+function mayDependOnData(error: unknown): boolean {
+  return error instanceof RefusedError
+    ? error.code === "invalid"
+    : ![AlreadyCommittedError, OutcomeUnknownError, UnavailableError].some((type) => error instanceof type);
+}
+
 export interface Acknowledgement {
   keyspace: string;
   if?: unknown[];
@@ -40,6 +49,7 @@ export interface Acknowledgement {
 }
 
 interface RunOptions {
+  id?: string | undefined;
   traceparent?: string | undefined;
   signal?: AbortSignal | undefined;
   acknowledge?: Acknowledgement;
@@ -74,22 +84,43 @@ export class Transaction {
 
   /** @internal Runs the callback until its reads are current at the commit. */
   static async run<T>(
-    transport: Transport,
+    outcomes: Outcomes,
     callback: (transaction: Transaction) => T,
     options: RunOptions,
   ): Promise<Awaited<T>> {
-    const elapsed = stopwatch();
+    const { id, traceparent, signal } = options;
+    const call: Call = { id, traceparent, signal, elapsed: stopwatch() };
+
+    // A callback that finds nothing to do, or reports "sold out", may see the effect of its own earlier commit.
+    const checkUnused = () => id !== undefined && !call.hasCommitted && outcomes.checkUnused(id, signal);
+    const result = await Transaction.#repeat(outcomes, call, callback, options).catch(async (error: unknown) => {
+      if (mayDependOnData(error)) {
+        await checkUnused();
+      }
+      throw error;
+    });
+    await checkUnused();
+    return result;
+  }
+
+  static async #repeat<T>(
+    outcomes: Outcomes,
+    call: Call,
+    callback: (transaction: Transaction) => T,
+    options: RunOptions,
+  ): Promise<Awaited<T>> {
+    const { transport } = outcomes;
     for (let runs = 1; ; runs++) {
       options.signal?.throwIfAborted();
       const transaction = new Transaction(new Run(transport, options.traceparent), options.signal);
       const called = await transaction.#call(callback);
       transaction.#run.onLateUse = called && options.onLateUse;
       options.beforeCommit?.();
-      if (called && (await transaction.#commit(options.acknowledge))) {
+      if (called && (await transaction.#commit(outcomes, call, options.acknowledge))) {
         return called.result;
       }
       if (runs > 1) {
-        if (elapsed() >= transport.timeoutMs || options.givesUp?.()) {
+        if (call.elapsed() >= transport.timeoutMs || options.givesUp?.()) {
           throw new ConflictError(`Other clients changed what the transaction had read in all its ${runs} runs.`);
         }
         await backOff(runs - 1, 10);
@@ -215,7 +246,7 @@ export class Transaction {
   }
 
   /** Returns false if a read is outdated. */
-  async #commit(acknowledge: Acknowledgement | undefined): Promise<boolean> {
+  async #commit(outcomes: Outcomes, call: Call, acknowledge: Acknowledgement | undefined): Promise<boolean> {
     if (acknowledge) {
       const draft = this.#draft(acknowledge.keyspace);
       draft.conditions.push(...(acknowledge.if ?? []).map((json) => ({ json, origin: "consumer" as const })));
@@ -226,10 +257,10 @@ export class Transaction {
       return true;
     }
 
-    // The server also keeps a false condition under the id, so each run has its own.
-    const id = drafts.some((draft) => draft.operations.length > 0) ? randomUUID() : undefined;
+    const writes = drafts.some((draft) => draft.operations.length > 0);
     const parts = drafts.map((draft) => draft.toJson(draft.conditions, draft.operations));
-    const { ok, body } = await this.#run.post(parts, { id, signal: this.#signal });
+    const { signal } = call;
+    const { ok, body } = await (writes ? outcomes.commit(parts, call) : this.#run.post(parts, { signal }));
     if (ok) {
       for (const [part, draft] of drafts.entries()) {
         draft.operations.forEach((operation, i) => (operation.result = body.parts?.[part]?.results[i]));

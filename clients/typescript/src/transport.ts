@@ -6,12 +6,14 @@ import { TLSSocket } from "node:tls";
 import { CertificateError, OutcomeUnknownError, RefusedError, UnavailableError } from "./errors.js";
 import { parse, stringify } from "./json.js";
 
-const RETRY_WINDOW_MS = 9 * 60_000; // The cluster forgets an id after ten minutes, and could then commit it again.
+/** The cluster forgets an id after ten minutes, and could then commit it again. */
+export const RETRY_WINDOW_MS = 9 * 60_000;
 const CONNECT_TIMEOUT_MS = 3_000;
 const ANSWER_TIMEOUT_MS = 10_000; // A member answers within 7 s, even without a leader.
 const CONTINUE_TIMEOUT_MS = 2_000; // Some proxies never answer "Expect: 100-continue".
 const MAX_IDLE_MS = 30_000; // Firewalls forget idle connections without closing them.
 const WRONG_PORT = "Check that it is a client port of Quorate, which is 2379 by default.";
+const DEFINITE = ["409 condition-failed", "422 already-committed", "422 stale-epoch"];
 const TRACEPARENT = /^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/;
 
 /** Returns a function for the milliseconds since now. The monotonic clock alone stops while the machine sleeps. */
@@ -33,7 +35,8 @@ export interface Tls {
 export interface PostOptions {
   /** A field that each answer with the status 200 has. */
   expects?: string;
-  writes?: boolean;
+  /** For a request that writes: the id of an unknown outcome. */
+  commits?: string;
   traceparent?: string | undefined;
   timeoutMs?: number;
   givesUp?: () => boolean;
@@ -41,7 +44,7 @@ export interface PostOptions {
   signal?: AbortSignal | undefined;
 }
 
-/** The answer with the status 200 (`ok`), or that of a false condition. */
+/** The answer with the status 200 (`ok`), or one that proves that no attempt of the request has committed. */
 export interface Answer<T> {
   ok: boolean;
   body: T;
@@ -105,7 +108,7 @@ export class Transport {
       // The Redis and Kafka ports close the connection without an answer, as a member does that crashes in a commit.
       // A write therefore keeps its body until the endpoint has shown that it speaks HTTP.
       const isNew = !this.#speaksHttp.has(endpoint);
-      const all = isNew && options.writes ? { ...headers, expect: "100-continue" } : headers;
+      const all = isNew && options.commits ? { ...headers, expect: "100-continue" } : headers;
       const attempt = await this.#exchange(endpoint, path, body, all, limit - elapsed(), signal);
       if ("error" in attempt) {
         const cause = attempt.error;
@@ -127,7 +130,7 @@ export class Transport {
           missing,
         } = answer?.error ?? {};
         const ok = status === 200 && answer !== undefined && (expects === undefined || expects in answer);
-        if (ok || (status === 409 && code === "condition-failed")) {
+        if (ok || DEFINITE.includes(`${status} ${code}`)) {
           this.#preferred = index;
           return { ok, body: answer as T };
         }
@@ -149,9 +152,10 @@ export class Transport {
     }
 
     // A refusal says nothing about an earlier attempt, which may still commit.
-    if (options.writes && uncertain) {
+    if (options.commits && uncertain) {
       const reason = signal?.aborted ? "The call was cancelled." : `Last error: ${error.message}`;
       throw new OutcomeUnknownError(`The transaction may have committed, or may still commit. ${reason}`, {
+        id: options.commits,
         cause: signal?.aborted ? signal.reason : error,
       });
     }

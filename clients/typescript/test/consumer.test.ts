@@ -42,10 +42,32 @@ test("only the faults of a record count", async (t) => {
   assert.ok((await consume(t, [[0], [0]], [invalid, invalid])).includes("reject"));
 });
 
-test("a slow handler does not delay the heartbeat", async (t) => {
-  const calls: string[] = [];
-  t.mock.method(Date, "now", () => 10_000 * calls.length);
-  assert.deepEqual(await consume(t, [[0, 1]], [], calls), ["receive", "commit 0 true", "receive", "leave"]);
+test("a slow handler keeps its batch and its partitions, but not for ever", async (t) => {
+  const stop = new AbortController();
+  const { url, requests } = await mock(t, ({ text }) => {
+    const messages = [0, 1].map(record);
+    return [200, JSON.stringify({ committed: true, messages, cursor: text.includes('"max":1,') ? "beat" : "first" })];
+  });
+  let now = Date.now();
+  t.mock.method(Date, "now", () => now);
+  const intervals = t.mock.method(globalThis, "setInterval", () => ({ unref: () => undefined }));
+  await connect(url).consumeTopic({ topic: "t", group: "g", signal: stop.signal }, ({ offset }, tx) => {
+    now += offset === 0n ? 300_000 : 200_000;
+    intervals.mock.calls.find(({ arguments: [, delay] }) => delay === 2000)?.arguments[0]?.();
+    return offset === 1n ? stop.abort() : tx.redis().set("k", "v");
+  });
+  const sent = requests.filter(({ id }) => !id).map(({ text }) => JSON.parse(text) as Record<string, unknown>);
+  assert.deepEqual(
+    sent.map(({ max, cursor, sessionMs }) => [max, cursor, sessionMs]),
+    [[100, undefined, 6000], [1, "first", 6000], [undefined, "beat", undefined]],
+  );
+});
+
+test("a consumer works with a server that refuses sessionMs", async (t) => {
+  const stop = new AbortController();
+  const batch: Answer = [200, JSON.stringify({ committed: true, messages: [record(0)] })];
+  const { url } = await mock(t, ({ text }) => (text.includes("sessionMs") ? error(400, "invalid") : batch));
+  await connect(url).consumeTopic({ topic: "t", group: "g", signal: stop.signal }, () => stop.abort());
 });
 
 test("a missing table ends the consumer, and blames no record", async (t) => {

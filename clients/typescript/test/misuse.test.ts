@@ -75,7 +75,8 @@ test("no argument or option is dropped", async (t) => {
   }
   const signal = AbortSignal.abort();
   const calls: [string, ...unknown[]][] = [
-    ["transaction", () => undefined, { id: "order-4711" }],
+    ["transaction", () => undefined, { id: 4711 }],
+    ["transaction", () => undefined, { timeoutMs: 1 }],
     ["transaction", () => undefined, {}, 1],
     ["consumeTopic", { topic: "t", group: "g", signal, fromBeginning: true }, () => undefined],
     ["consumeQueue", { queue: "q", signal: new AbortController() }, () => undefined],

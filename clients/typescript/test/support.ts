@@ -39,8 +39,8 @@ export const connect = (endpoints = setting("ENDPOINT"), options: ClientOptions 
   new Client(endpoints, { timeoutMs: 120_000, ...options });
 
 /** Sends a transaction to the real server without the client. */
-export async function post(body: string): Promise<[number, string]> {
-  const request = http.request(`${setting("ENDPOINT")}/v1/transactions`, { method: "POST" }).end(body);
+export async function post(body: string, path = "/v1/transactions"): Promise<[number, string]> {
+  const request = http.request(setting("ENDPOINT") + path, { method: "POST" }).end(body);
   const [response] = (await once(request, "response")) as [http.IncomingMessage];
   return [response.statusCode ?? 0, await text(response)];
 }
