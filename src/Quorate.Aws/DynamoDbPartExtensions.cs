@@ -11,12 +11,17 @@ public static class DynamoDbPartExtensions
     /// <summary>Reads a whole item now. The transaction commits only if the item has not changed by then.</summary>
     /// <returns>Null if the item does not exist.</returns>
     /// <exception cref="InvalidOperationException">The transaction has updated the item.</exception>
-    public static async Task<Item?> GetItemAsync(this DynamoDbPart part, string table, Item key)
+    public static Task<Item?> GetItemAsync(this DynamoDbPart part, string table, Item key)
     {
         ArgumentNullException.ThrowIfNull(part);
-        return (await part.GetAsync(table, ToValues(key)).ConfigureAwait(false))?.ToDictionary(
-            static one => one.Key,
-            static one => FromJson(JsonNode.Parse(one.Value.ToString(), documentOptions: new() { MaxDepth = 256 })));
+
+        // An async method would hide from the transaction which of its tasks has started the read.
+        return ConvertAsync(part.GetAsync(table, ToValues(key)));
+
+        static async Task<Item?> ConvertAsync(Task<Dictionary<string, DynamoDbValue>?> read) =>
+            (await read.ConfigureAwait(false))?.ToDictionary(
+                static one => one.Key,
+                static one => FromJson(JsonNode.Parse(one.Value.ToString(), null, new() { MaxDepth = 256 })));
     }
 
     /// <summary>Creates an item at the commit, or replaces all attributes of an existing one.</summary>

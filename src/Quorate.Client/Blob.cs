@@ -73,5 +73,8 @@ public readonly struct Blob : IEquatable<Blob>, IComparable<Blob>
         ? ToString()
         : throw new InvalidOperationException("The value is not UTF-8 text. Read it as a Blob.");
 
+    /// <summary>Returns a blob that no later change of a wrapped array reaches.</summary>
+    internal Blob Copy() => new(ByteString.CopyFrom(Bytes.Span));
+
     internal bool StartsWith(Blob prefix) => Bytes.Span.StartsWith(prefix.Bytes.Span);
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using Quorate.Client.Calls;
 
 namespace Quorate.Client;
@@ -11,6 +12,8 @@ public sealed class QuorateClient : IDisposable
 {
     /// <summary>Of locks, leaderships and registrations: several renewals may fail, and a death is noticed soon.</summary>
     internal static readonly TimeSpan DefaultTimeToLive = TimeSpan.FromSeconds(15);
+
+    private const string Overloads = "The overloads differ in the types of their required parameters.";
 
     private readonly ITransport _transport;
     private readonly TokenKeeper _tokens;
@@ -150,41 +153,69 @@ public sealed class QuorateClient : IDisposable
     /// The cluster was unavailable, or conflicts lasted, for the call timeout. Nothing was written.
     /// </exception>
     /// <exception cref="RefusedException">The cluster rejected the transaction. Nothing was written.</exception>
-    [SuppressMessage("ApiDesign", "RS0026", Justification = "The overloads differ in the callback, as Task.Run's do.")]
+    /// <exception cref="CallCanceledException">
+    /// The token was canceled. Its <c>Outcome</c> is unknown if the commit had been sent.
+    /// </exception>
+    /// <exception cref="ConcurrentUseException">Tasks of the callback could have lost a write.</exception>
+    /// <exception cref="NestedTransactionException">It was started inside a callback, or has started one.</exception>
+    [SuppressMessage("ApiDesign", "RS0026", Justification = Overloads)]
+    public Task<T> TransactAsync<T>(
+        Func<QuorateTransaction, Task<T>> body, CancellationToken cancellationToken = default) =>
+        TransactAsync(body, options: null, cancellationToken);
+
+    /// <summary>Runs a transaction across keyspaces, with options.</summary>
+    /// <inheritdoc cref="TransactAsync{T}(Func{QuorateTransaction, Task{T}}, CancellationToken)"/>
+    [SuppressMessage("ApiDesign", "RS0026", Justification = Overloads)]
+    [OverloadResolutionPriority(1)] // Otherwise, "new() { ... }" would stand for the cancellation token.
     public async Task<T> TransactAsync<T>(
-        Func<QuorateTransaction, Task<T>> body, CancellationToken cancellationToken = default)
+        Func<QuorateTransaction, Task<T>> body, TransactionOptions? options,
+        CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(body);
         T value = default!;
-        await TransactAsync(RunAsync, cancellationToken).ConfigureAwait(false);
+        await TransactAsync(RunAsync, options, cancellationToken).ConfigureAwait(false);
         return value;
 
         async Task RunAsync(QuorateTransaction transaction) =>
-            value = transaction.Runner.Finished(await body(transaction).ConfigureAwait(false));
+            value = CallbackRun.Finished(transaction, await body(transaction).ConfigureAwait(false));
     }
 
     /// <summary>Runs a transaction across keyspaces whose callback has no result.</summary>
-    /// <inheritdoc cref="TransactAsync{T}" path="/*[self::remarks or self::param or self::exception]"/>
-    [SuppressMessage("ApiDesign", "RS0026", Justification = "The overloads differ in the callback, as Task.Run's do.")]
-    public async Task TransactAsync(Func<QuorateTransaction, Task> body, CancellationToken cancellationToken = default)
+    /// <inheritdoc cref="TransactAsync{T}(Func{QuorateTransaction, Task{T}}, CancellationToken)"
+    ///     path="/*[self::remarks or self::param or self::exception]"/>
+    [SuppressMessage("ApiDesign", "RS0026", Justification = Overloads)]
+    public Task TransactAsync(Func<QuorateTransaction, Task> body, CancellationToken cancellationToken = default) =>
+        TransactAsync(body, options: null, cancellationToken);
+
+    /// <summary>Runs a transaction across keyspaces whose callback has no result, with options.</summary>
+    /// <inheritdoc cref="TransactAsync(Func{QuorateTransaction, Task}, CancellationToken)"/>
+    [SuppressMessage("ApiDesign", "RS0026", Justification = Overloads)]
+    [OverloadResolutionPriority(1)]
+    public async Task TransactAsync(
+        Func<QuorateTransaction, Task> body, TransactionOptions? options, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(body);
-        TransactionResult result =
-            await new TransactionRunner(Calls).RunAsync(body, cancellationToken).ConfigureAwait(false);
+        TransactionResult result = await Start(new(Calls), body, options, cancellationToken).ConfigureAwait(false);
         if (result.Failure is { } failure) { throw failure; }
     }
 
     /// <summary>
-    /// Runs a transaction as <see cref="TransactAsync{T}"/> does, but does not throw if a required condition is false.
-    /// The caller must check <see cref="TransactionResult.Committed"/>. The result also has a session token.
+    /// Runs a transaction as <c>TransactAsync</c> does, but does not throw if a required condition is false. The caller
+    /// must check <see cref="TransactionResult.Committed"/>. The result also has a session token.
     /// </summary>
-    /// <inheritdoc cref="TransactAsync{T}" path="/*[self::remarks or self::param]"/>
+    /// <inheritdoc cref="TransactAsync{T}(Func{QuorateTransaction, Task{T}}, CancellationToken)"
+    ///     path="/*[self::remarks or self::param]"/>
+    [SuppressMessage("ApiDesign", "RS0027", Justification = Overloads)]
     public Task<TransactionResult> RunTransactionAsync(
-        Func<QuorateTransaction, Task> body, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(body);
-        return new TransactionRunner(Calls) { AllowsAsyncVoid = true }.RunAsync(body, cancellationToken);
-    }
+        Func<QuorateTransaction, Task> body, CancellationToken cancellationToken = default) =>
+        RunTransactionAsync(body, options: null, cancellationToken);
+
+    /// <inheritdoc cref="RunTransactionAsync(Func{QuorateTransaction, Task}, CancellationToken)"/>
+    [SuppressMessage("ApiDesign", "RS0026", Justification = Overloads)]
+    [OverloadResolutionPriority(1)]
+    public Task<TransactionResult> RunTransactionAsync(
+        Func<QuorateTransaction, Task> body, TransactionOptions? options,
+        CancellationToken cancellationToken = default) =>
+        Start(new(Calls) { AllowsAsyncVoid = true }, body, options, cancellationToken);
 
     /// <summary>
     /// Consumes a topic or a queue until it is canceled, and applies each message exactly once. The handler adds the
@@ -200,16 +231,49 @@ public sealed class QuorateClient : IDisposable
     /// <param name="options">The retries and the callbacks for failures.</param>
     /// <param name="cancellationToken">Stops the consumer. The task then completes without an exception.</param>
     /// <exception cref="RefusedException">
-    /// The source or a keyspace does not exist, the user lacks a permission, or the cluster is too old.
+    /// The source, a keyspace, or a table, topic, queue or exchange of the handler does not exist, the user lacks a
+    /// permission, or the cluster is too old. No message is blamed.
     /// </exception>
+    /// <exception cref="NestedTransactionException">It was started inside a callback, or has started one.</exception>
     /// <exception cref="TooManyDeadLettersException">Too many messages in a row have failed.</exception>
     public Task ConsumeAsync(
         MessageSource source, Func<ConsumedMessage, QuorateTransaction, Task> handler, ConsumerOptions? options = null,
         CancellationToken cancellationToken = default)
     {
+        ArgumentNullException.ThrowIfNull(handler);
+        return ConsumeBatchAsync(
+            source, (batch, one) => handler(batch[0], one), options, maxBatchSize: 1, cancellationToken);
+    }
+
+    /// <summary>
+    /// Consumes a topic or a queue as <see cref="ConsumeAsync"/> does, but applies several messages in one transaction.
+    /// </summary>
+    /// <remarks>
+    /// A batch has the messages that are available, so none waits for others. If a batch fails or exceeds a limit of
+    /// transactions, the consumer halves it. Only a message that fails alone can move to the dead letters.
+    /// </remarks>
+    /// <param name="source">The topic or the queue.</param>
+    /// <param name="handler">Handles one batch at a time. It has at least one message, and they are in order.</param>
+    /// <param name="options">The retries and the callbacks for failures.</param>
+    /// <param name="maxBatchSize">The maximum number of messages in a batch, from 1 to 1,000.</param>
+    /// <param name="cancellationToken">Stops the consumer. The task then completes without an exception.</param>
+    /// <inheritdoc cref="ConsumeAsync" path="/exception"/>
+    public Task ConsumeBatchAsync(
+        MessageSource source, Func<IReadOnlyList<ConsumedMessage>, QuorateTransaction, Task> handler,
+        ConsumerOptions? options = null, int maxBatchSize = 100, CancellationToken cancellationToken = default)
+    {
         ArgumentNullException.ThrowIfNull(source);
         ArgumentNullException.ThrowIfNull(handler);
-        return new MessageConsumer(Calls, source, handler, options ?? new(), cancellationToken).RunAsync();
+        ArgumentOutOfRangeException.ThrowIfLessThan(maxBatchSize, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(maxBatchSize, 1000);
+        options ??= new();
+        if (source.IsTopic && options.VisibilityTimeout is not null)
+        {
+            throw new ArgumentException("A topic has no VisibilityTimeout. Remove the option.", nameof(options));
+        }
+
+        if (!options.Independent) { CallbackRun.ThrowIfNested(); }
+        return new MessageConsumer(Calls, source, handler, options, new(maxBatchSize), cancellationToken).RunAsync();
     }
 
     /// <summary>Closes all connections. Calls in progress fail.</summary>
@@ -217,6 +281,15 @@ public sealed class QuorateClient : IDisposable
     {
         _transport.Dispose();
         _tokens.Dispose();
+    }
+
+    private static Task<TransactionResult> Start(
+        TransactionRunner runner, Func<QuorateTransaction, Task> body, TransactionOptions? options,
+        CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        if (options is not { Independent: true }) { CallbackRun.ThrowIfNested(); }
+        return runner.RunAsync(body, cancellationToken);
     }
 
     private static QuorateClientOptions OptionsOf(ReadOnlySpan<string> endpoints)

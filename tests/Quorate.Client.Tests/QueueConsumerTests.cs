@@ -27,7 +27,9 @@ public sealed class QueueConsumerTests : IDisposable
         await ConsumeAsync([value], deliveries: 3, TimeSpan.FromSeconds(seconds), isStale: true);
 
         Assert.Equal([null, expected], _visibilities);
-        Assert.Equal(expected is not null, _errors.Exists(static error => error is TimeoutException));
+        Assert.Equal(expected is not null, _errors.Exists(IsLoss));
+
+        static bool IsLoss(Exception error) => error.Message.Contains("lost the message", StringComparison.Ordinal);
     }
 
     [Theory]

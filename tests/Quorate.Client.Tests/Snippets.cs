@@ -55,6 +55,10 @@ internal static class Snippets
             MessageSource.Topic("kafka", "orders", group: "billing"), // Or MessageSource.Queue("amqp", "orders")
             async (message, transaction) => transaction.Redis("redis").ListRightPush("to-bill", message.Text),
             cancellationToken: stop);
+        await client.ConsumeBatchAsync(
+            MessageSource.Topic("kafka", "orders", group: "counting"),
+            async (batch, transaction) => transaction.Redis("redis").Increment("orders", batch.Count),
+            cancellationToken: stop);
     }
 
     public static async Task QueuedMessage(QuorateClient client, string receipt)

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Google.Protobuf.WellKnownTypes;
 using Quorate.Client.Calls;
@@ -127,6 +128,156 @@ public sealed class TransactionGuardTests : IDisposable
             transaction.Etcd("a").Put("k", "v");
             await never.Task;
         }
+    }
+
+    [Fact]
+    public async Task A_nested_transaction_or_consumer_sends_nothing_and_fails_the_outer_one()
+    {
+        using QuorateClient client = Client(static _ => Null);
+        using QuorateClient other = _servers.Client();
+        Func<Task>[] mistakes =
+        [
+            () => other.TransactAsync(Put),
+            () => Task.Run(() => other.RunTransactionAsync(Put)),
+            () => other.ConsumeAsync(MessageSource.Queue("q", "q"), static (_, one) => Put(one)),
+        ];
+
+        foreach (Func<Task> mistake in mistakes)
+        {
+            await Assert.ThrowsAsync<NestedTransactionException>(() => client.TransactAsync(async transaction =>
+            {
+                await Put(transaction);
+                await Record.ExceptionAsync(mistake);
+            }));
+        }
+
+        Assert.Empty(_servers.All);
+    }
+
+    [Fact]
+    public async Task A_transaction_is_not_nested_if_it_is_independent_or_starts_after_the_callback()
+    {
+        using QuorateClient client = Client(static _ => Null);
+        var ended = new TaskCompletionSource();
+        Task later = Task.CompletedTask;
+
+        await client.TransactAsync(
+            async _ =>
+            {
+                later = LaterAsync();
+                await client.TransactAsync(Put, new() { Independent = true });
+            },
+            default);
+        ended.SetResult();
+        await later;
+
+        Assert.Equal(2, _servers.All.Count);
+
+        async Task LaterAsync()
+        {
+            await ended.Task;
+            await client.TransactAsync(Put);
+        }
+    }
+
+    [Fact]
+    public async Task A_pending_result_cannot_pass_for_a_value_inside_its_callback()
+    {
+        using QuorateClient client = Client(static _ => Null);
+
+        PendingResult<Blob?> popped = await client.TransactAsync(async transaction =>
+        {
+            PendingResult<bool> isNew = transaction.Redis("r").SetAdd("s", "m");
+            PendingElement first = transaction.Redis("r").ListLeftPop("l");
+            Func<object?>[] uses =
+            [
+                () => isNew.Value, () => isNew.HasValue, () => isNew.Equals(false), () => "is " + isNew,
+                () => JsonSerializer.Serialize(isNew), () => first.HasValue, () => first.Equals(null), () => $"{first}",
+            ];
+            Assert.All(uses, static use => Assert.Throws<InvalidOperationException>(use));
+            return first;
+        });
+
+        Assert.Equal((true, null), (popped.HasValue, popped.Value));
+    }
+
+    [Fact]
+    public async Task A_later_change_of_an_argument_reaches_neither_a_read_nor_the_commit()
+    {
+        using QuorateClient client = Client(static _ => "200 {'committed':true}");
+
+        await client.TransactAsync(async transaction =>
+        {
+            byte[] buffer = "v"u8.ToArray();
+            transaction.Redis("r").Set(Blob.FromMemory(buffer), Blob.FromMemory(buffer));
+            transaction.Etcd("a").Put(Blob.FromMemory(buffer), Blob.FromMemory(buffer));
+            buffer[0] = (byte)'x';
+            Assert.Equal("v", await transaction.Redis("r").GetStringAsync("v"));
+            Assert.Equal("v", (await transaction.Etcd("a").GetAsync("v"))?.Value.ToString());
+            transaction.Redis("r").Set("grade", 'A');
+            Assert.Equal("A", ((DynamoDbValue)'A').AsString());
+        });
+
+        Assert.Equal("[['SET','v','v'],['SET','grade','A']]", Operations());
+    }
+
+    [Fact]
+    public async Task What_a_transaction_cannot_honor_is_refused()
+    {
+        using QuorateClient client = Client(static _ => Null);
+        Dictionary<string, DynamoDbValue> key = new() { ["id"] = 1 };
+
+        await client.TransactAsync(async transaction =>
+        {
+            DynamoDbPart tables = transaction.DynamoDb("d");
+            Assert.Throws<ArgumentException>(() => tables.PutIf("t", key, new() { ["id"] = 2 }, "n = n"));
+            tables.Put("t", new(key) { ["address"] = DynamoDbValue.FromJson("""{"M":{}}"""), ["a.b"] = 1 });
+            Assert.Single((await tables.GetAsync("t", key, "a.b"))!);
+            await Assert.ThrowsAsync<ArgumentException>(() => tables.GetAsync("t", key, "address.city"));
+            await Assert.ThrowsAsync<ArgumentException>(() => transaction.Redis("r").ReadAsync("ttl", "k"));
+        });
+        await Assert.ThrowsAsync<ArgumentException>(() => client.ConsumeAsync(
+            MessageSource.Topic("k", "t", "g"), static (_, one) => Put(one), new() { VisibilityTimeout = new(1) }));
+    }
+
+    [Theory]
+    [InlineData(0, Outcome.NothingHappened)]
+    [InlineData(1, Outcome.Unknown)]
+    public async Task A_cancellation_is_an_unknown_outcome_once_the_commit_was_sent(int requests, Outcome outcome)
+    {
+        using var stop = new CancellationTokenSource();
+        _servers.OnCall = async (_, _) =>
+        {
+            await stop.CancelAsync();
+            return await new TaskCompletionSource<object>().Task;
+        };
+        using QuorateClient client = _servers.Client();
+
+        CallCanceledException end = await Assert.ThrowsAsync<CallCanceledException>(() => client.TransactAsync(
+            async transaction =>
+            {
+                await Put(transaction);
+                if (requests == 0) { await stop.CancelAsync(); }
+            },
+            stop.Token));
+
+        Assert.Equal((requests, outcome), (_servers.All.Count, end.Outcome));
+    }
+
+    [Fact]
+    public async Task A_read_does_not_outlive_its_transaction()
+    {
+        _servers.OnCall = static (_, _) => new TaskCompletionSource<object>().Task;
+        using QuorateClient client = _servers.Client();
+        Task read = Task.CompletedTask;
+
+        await Assert.ThrowsAsync<TransactionAbortedException>(() => client.TransactAsync(async transaction =>
+        {
+            read = transaction.Etcd("a").GetAsync("k");
+            transaction.Abort("no");
+        }));
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => read.WaitAsync(Eventually.Deadline));
     }
 
     [Fact]
@@ -278,6 +429,8 @@ public sealed class TransactionGuardTests : IDisposable
         Assert.Equal(isRejected, _servers.All.Any(static one => one.Path == "/v1/messages/reject"));
         Assert.Equal("/v1/messages/leave", _servers.All[^1].Path);
     }
+
+    private static async Task Put(QuorateTransaction transaction) => transaction.Etcd("a").Put("k", "v");
 
     private static BytesValue Answer(string text, string path = "/v1/transactions") => TransactionRpc.AnswerOf(
         int.Parse(text[..3], provider: null), Encoding.UTF8.GetBytes(text[4..].Replace('\'', '"')),

@@ -43,7 +43,7 @@ public sealed partial class FirstStepsTests : IDisposable
     [Fact]
     public void The_commands_of_getting_started_print_what_it_shows()
     {
-        foreach (string client in (string[])["etcdctl", "redis-cli", "kcat"]) { Tool.Find(client); }
+        foreach (string client in (string[])["etcdctl", "redis-cli", "kcat", "jq"]) { Tool.Find(client); }
         S3ClientTests.RequireClients();
         Follow(Page.Steps("docs/getting-started.md"));
     }

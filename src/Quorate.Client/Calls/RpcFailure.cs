@@ -12,6 +12,9 @@ internal sealed class RpcFailure(StatusCode status, string message, bool wasSent
     /// <summary>True if the endpoint broke the rules of HTTP/2, as the port of another protocol does.</summary>
     public bool IsOtherProtocol { get; init; }
 
+    /// <inheritdoc cref="RefusedException.Missing"/>
+    public string? Missing { get; init; }
+
     /// <summary>True if the server refused the call because of who made it.</summary>
     public bool IsDenied => FailureClassifier.ToException(this, mayHaveHappened: false) is AccessDeniedException;
 

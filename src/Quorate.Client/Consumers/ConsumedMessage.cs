@@ -39,6 +39,27 @@ public sealed class ConsumedMessage
     /// <summary>How often the message was delivered, from 1. A record counts the consumers that began at it.</summary>
     public long? Deliveries { get; private init; }
 
+    /// <summary>The queue for replies to a queue's message, or null if there is none.</summary>
+    public string? ReplyTo { get; private init; }
+
+    /// <summary>The id of the request that a queue's message answers, or null if there is none.</summary>
+    public string? CorrelationId { get; private init; }
+
+    /// <summary>The MIME type of a queue's message, or null if there is none.</summary>
+    public string? ContentType { get; private init; }
+
+    /// <summary>The encoding of a queue's message, such as <c>gzip</c>, or null if there is none.</summary>
+    public string? ContentEncoding { get; private init; }
+
+    /// <summary>The application's name for the type of a queue's message, or null if there is none.</summary>
+    public string? Type { get; private init; }
+
+    /// <summary>The message as the server has sent it, with its receipt and its acknowledgement.</summary>
+    internal JsonElement Json { get; private init; }
+
+    /// <summary>Returns the topic, partition and offset, or the queue and the id, for logs.</summary>
+    public override string ToString() => Position?.ToString() ?? $"'{MessageId}' of the queue '{Field(Json, "queue")}'";
+
     internal static ConsumedMessage Of(JsonElement json)
     {
         var headers = new Dictionary<string, Blob?>();
@@ -51,7 +72,7 @@ public sealed class ConsumedMessage
         {
             Key = BlobOf(Field(json, "key")),
             Value = BlobOf(Field(json, "value")),
-            Headers = headers,
+            Headers = headers.AsReadOnly(),
             Position = NumberOf("offset") is { } offset
                 ? new(json.GetProperty("topic").GetString()!, json.GetProperty("partition").GetInt32(), offset)
                 : null,
@@ -61,10 +82,18 @@ public sealed class ConsumedMessage
                 && time <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
                     ? DateTimeOffset.FromUnixTimeMilliseconds(time)
                     : null,
-            MessageId = BlobOf(Field(json, "messageId"))?.ToString(),
-            Group = BlobOf(Field(json, "group"))?.ToString(),
+            MessageId = TextOf("messageId"),
+            Group = TextOf("group"),
             Deliveries = NumberOf("deliveries"),
+            ReplyTo = TextOf("replyTo"),
+            CorrelationId = TextOf("correlationId"),
+            ContentType = TextOf("contentType"),
+            ContentEncoding = TextOf("contentEncoding"),
+            Type = TextOf("type"),
+            Json = json,
         };
+
+        string? TextOf(string name) => BlobOf(Field(json, name))?.ToString();
 
         long? NumberOf(string name) =>
             Field(json, name) is { ValueKind: JsonValueKind.Number } number ? number.GetInt64() : null;

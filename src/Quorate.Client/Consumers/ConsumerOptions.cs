@@ -1,6 +1,8 @@
 namespace Quorate.Client;
 
-/// <summary>The options of <see cref="QuorateClient.ConsumeAsync"/>.</summary>
+/// <summary>
+/// The options of <see cref="QuorateClient.ConsumeAsync"/> and <see cref="QuorateClient.ConsumeBatchAsync"/>.
+/// </summary>
 public sealed record ConsumerOptions
 {
     /// <summary>
@@ -45,7 +47,7 @@ public sealed record ConsumerOptions
 
     /// <summary>
     /// How long a queue hides a received message from other consumers. The consumer extends this time if the handler
-    /// turns out to need more. Default: the queue's own visibility timeout, or 30 s.
+    /// turns out to need more. Default: the queue's own visibility timeout, or 30 s. A topic refuses the option.
     /// </summary>
     public TimeSpan? VisibilityTimeout
     {
@@ -57,7 +59,16 @@ public sealed record ConsumerOptions
         }
     }
 
-    /// <summary>Gets each failure that the consumer survives, with its message if there is one.</summary>
+    /// <summary>
+    /// True to allow the consumer inside the callback of a transaction; see
+    /// <see cref="TransactionOptions.Independent"/>.
+    /// </summary>
+    public bool Independent { get; init; }
+
+    /// <summary>
+    /// Gets each failure that the consumer survives, with its message if it concerns a single one. While a handler runs
+    /// for more than 30 s, it gets a <see cref="TimeoutException"/> on another thread.
+    /// </summary>
     public Action<Exception, ConsumedMessage?>? OnError { get; init; }
 
     /// <summary>Gets each message that has moved to the dead letters, with the name of their topic or queue.</summary>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -7,22 +8,25 @@ using Google.Protobuf.WellKnownTypes;
 
 namespace Quorate.Client.Calls;
 
-/// <summary>The loop of <see cref="QuorateClient.ConsumeAsync"/>.</summary>
+/// <summary>The loop of <see cref="QuorateClient.ConsumeBatchAsync"/>.</summary>
 /// <remarks>
 /// Only the acknowledgement in each transaction prevents a second application. Whenever the consumer is in doubt, it
 /// receives again, and the server returns what has not been acknowledged.
 /// </remarks>
 internal sealed class MessageConsumer(
-    CallPipeline calls, MessageSource source, Func<ConsumedMessage, QuorateTransaction, Task> handler,
-    ConsumerOptions options, CancellationToken stop)
+    CallPipeline calls, MessageSource source, Func<IReadOnlyList<ConsumedMessage>, QuorateTransaction, Task> handler,
+    ConsumerOptions options, BatchSize size, CancellationToken stop)
 {
     private const int MaxReasonLength = 250;
     private const int MinDeliveryLimit = 10; // Restarts and outages also deliver a message again.
     private const int MaxVisibilitySeconds = 12 * 60 * 60;
+    private const int MaxOperations = 128;
+    private const int MinRecordsPerReceive = 100;
 
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SlowHandler = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(2);
 
     private readonly string _id = Guid.NewGuid().ToString("N");
@@ -30,13 +34,32 @@ internal sealed class MessageConsumer(
     // The failures of each partition's next record. They must survive the heartbeats between its attempts.
     private readonly Dictionary<int, (long Offset, long Count)> _failures = [];
     private readonly HashSet<int> _begunPartitions = [];
-    private InvalidOperationException? _unfinished;
+    private Exception? _fault;
     private string? _cursor;
     private TimeSpan _received;
     private long? _visibilitySeconds =
         options.VisibilityTimeout is { } time ? (long)Math.Ceiling(time.TotalSeconds) : null;
 
     private int _consecutiveDeadLetters;
+
+    // A crash counts against all messages that a queue has delivered together. So a consumer takes them one at a time,
+    // from its start until it gets a new one.
+    private bool _expectsRedelivery = true;
+
+    // True from the rejection of a message that makes consumers crash until the next new message.
+    private bool _hasFoundCrasher;
+
+    private enum Step
+    {
+        /// <summary>The messages are applied or rejected.</summary>
+        Done,
+
+        /// <summary>The batch has failed, and a smaller one must follow.</summary>
+        Halve,
+
+        /// <summary>The remaining messages may be stale.</summary>
+        Receive,
+    }
 
     private bool IsHeartbeatDue => source.IsTopic && calls.Now - _received >= Heartbeat;
 
@@ -46,15 +69,11 @@ internal sealed class MessageConsumer(
         {
             for (int outages = 0; ;)
             {
-                ThrowIfUnfinished();
+                ThrowIfFaulted();
                 stop.ThrowIfCancellationRequested();
                 try
                 {
-                    foreach (JsonElement message in await ReceiveAsync().ConfigureAwait(false))
-                    {
-                        if (!await ApplyAsync(message).ConfigureAwait(false) || IsHeartbeatDue) { break; }
-                    }
-
+                    await ApplyAllAsync(await ReceiveAsync().ConfigureAwait(false)).ConfigureAwait(false);
                     outages = 0;
                 }
                 catch (QuorateException e) when (IsOutage(e))
@@ -67,7 +86,7 @@ internal sealed class MessageConsumer(
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
             // The caller has stopped the consumer.
-            ThrowIfUnfinished();
+            ThrowIfFaulted();
         }
         finally
         {
@@ -80,145 +99,245 @@ internal sealed class MessageConsumer(
         is UnavailableException { Status: not StatusCode.ResourceExhausted } or OutcomeUnknownException
         or RefusedException { Status: StatusCode.ResourceExhausted or StatusCode.AlreadyExists };
 
-    // Every message would fail in this way, so none may move to the dead letters for it.
-    private static bool IsFatal(Exception failure) => failure is AccessDeniedException
-        || (failure is RefusedException refused and not LeaseNotFoundException
-            && refused.Status is StatusCode.NotFound or StatusCode.Unimplemented or StatusCode.FailedPrecondition);
+    // Keys stayed contended, or a queue has no room for all messages of a transaction.
+    private static bool MayPassIfSmaller(Exception outage) => outage is QuorateException
+    {
+        Outcome: Outcome.NothingHappened, Status: StatusCode.Aborted or StatusCode.ResourceExhausted,
+    };
 
-    private async Task<JsonElement.ArrayEnumerator> ReceiveAsync()
+    // Every message would fail in this way, so none may move to the dead letters for it.
+    private static bool IsFatal(Exception failure) => failure is AccessDeniedException or NestedTransactionException
+        || (failure is RefusedException refused and not LeaseNotFoundException
+            && refused.Status is StatusCode.NotFound or StatusCode.Unimplemented or StatusCode.FailedPrecondition)
+        || IsMissing(failure);
+
+    // A handler may have wrapped the refusal of a read.
+    private static bool IsMissing(Exception? failure) =>
+        failure is RefusedException { Missing: not null } || (failure is not null && IsMissing(failure.InnerException));
+
+    private static ActivityContext SenderOf(ConsumedMessage message) => ActivityContext.TryParse(
+        message.Headers.GetValueOrDefault("traceparent")?.ToString(), null, true, out ActivityContext sender)
+        ? sender
+        : default;
+
+    private async Task<ConsumedMessage[]> ReceiveAsync()
     {
         JsonObject request = Identity();
-        request["max"] = source.IsTopic ? 100 : 1;
+        request["max"] =
+            source.IsTopic ? Math.Max(size.Max, MinRecordsPerReceive) : _expectsRedelivery ? 1 : size.Current;
         request["waitMs"] = (int)Wait.TotalMilliseconds;
-        if (!source.IsTopic && _visibilitySeconds is { } seconds) { request["visibilitySeconds"] = seconds; }
+        if (_visibilitySeconds is { } seconds) { request["visibilitySeconds"] = seconds; }
         JsonElement answer = await SendAsync("receive", request, calls.Options.CallTimeout + Wait, stop)
             .ConfigureAwait(false);
         (_cursor, _received) = (answer.GetProperty("cursor").GetString(), calls.Now);
-        return answer.GetProperty("messages").EnumerateArray();
+        return [.. answer.GetProperty("messages").EnumerateArray().Select(ConsumedMessage.Of)];
     }
 
-    // Returns false if the rest of the batch must be dropped.
-    private async Task<bool> ApplyAsync(JsonElement json)
+    private async Task ApplyAllAsync(ConsumedMessage[] messages)
     {
-        var message = ConsumedMessage.Of(json);
-        RecordPosition? position = message.Position;
-        long failures = position is not null
-            && _failures.TryGetValue(position.Partition, out (long Offset, long Count) last)
-            && last.Offset == position.Offset ? last.Count : (message.Deliveries ?? 1) - 1;
-        if (message.Deliveries > Math.Max(MinDeliveryLimit, options.MaxAttempts))
+        if (messages.Length == 0) { return; }
+
+        // Any message of an earlier batch may have caused a crash, although a topic counts it only for the first one.
+        bool isSuspect = _expectsRedelivery = Array.Exists(messages, one => FailuresOf(one) > 0);
+        _hasFoundCrasher &= isSuspect;
+
+        // A message that has stopped two consumers must not use up the deliveries of those behind it.
+        if (Array.Find(messages, static one => one.Deliveries > 2) is { Position: null, Group: null } first
+            && !IsOverLimit(first))
         {
-            var crashes = new InvalidOperationException(
-                $"No consumer finished the message in {message.Deliveries - 1} deliveries. It may make them crash.");
-            options.OnError?.Invoke(crashes, message);
-            return await RejectAsync(json, message, crashes).ConfigureAwait(false);
+            messages = [.. messages.Where(one => one != first), first];
         }
 
-        if (!await CountAttemptAsync(json, position).ConfigureAwait(false)) { return false; }
-        using Activity? activity = StartActivity(message);
-        var runner = new TransactionRunner(calls)
+        for (int next = 0; next < messages.Length;)
         {
-            OnUnfinished = error => NoteUnfinished(message, error),
-            BeforeCommit = transaction =>
-            {
-                ThrowIfUnfinished();
-                source.PartIn(transaction).AddAcknowledgement(json.GetProperty("acknowledge"));
-            },
-        };
+            ConsumedMessage[] batch = messages[next..Math.Min(next + (isSuspect ? 1 : size.Current), messages.Length)];
+            Step step = await ApplyAsync(batch).ConfigureAwait(false);
+            if (step == Step.Receive || IsHeartbeatDue) { return; }
+            if (step == Step.Done) { next += batch.Length; }
+        }
+    }
+
+    private async Task<Step> ApplyAsync(ConsumedMessage[] batch)
+    {
+        ConsumedMessage? alone = batch is [var only] ? only : null;
+
+        // The messages that a queue has delivered behind the cause of the crashes have the same count.
+        if (alone is not null && IsOverLimit(alone) && !_hasFoundCrasher)
+        {
+            var crashes = new InvalidOperationException(
+                $"No consumer finished the message in {alone.Deliveries - 1} deliveries. It may make them crash.");
+            options.OnError?.Invoke(crashes, alone);
+            _hasFoundCrasher = !source.IsTopic && size.Max > 1;
+            return await RejectAsync(alone, crashes).ConfigureAwait(false) ? Step.Done : Step.Receive;
+        }
+
+        if (!await CountAttemptsAsync(batch).ConfigureAwait(false)) { return Step.Receive; }
+        using Activity? activity = StartActivity(batch);
+        long failures = FailuresOf(batch[0]);
         for (int outages = 0; ;)
         {
             try
             {
-                TransactionResult result =
-                    await runner.RunAsync(transaction => handler(message, transaction), stop).ConfigureAwait(false);
-                if (result.Failure is { } failure) { throw failure; }
-                if (!result.Committed) { break; }
+                if (!await CommitAsync(batch).ConfigureAwait(false)) { break; }
                 _consecutiveDeadLetters = 0;
-                return true;
+                size.Succeeded(batch.Length);
+                return Step.Done;
             }
-            catch (QuorateException e) when (IsOutage(e) && e.Outcome == Outcome.NothingHappened && !source.IsTopic)
+            catch (Exception e) when (!IsFatal(e) && (!IsOutage(e) || (alone is null && MayPassIfSmaller(e))))
             {
-                // The queue would deliver the message again only after the visibility timeout.
-                options.OnError?.Invoke(e, message);
-                await PauseAsync(++outages).ConfigureAwait(false);
-            }
-            catch (Exception e) when (!IsOutage(e) && !IsFatal(e))
-            {
-                ThrowIfUnfinished();
+                ThrowIfFaulted();
 
                 // A handler that was stopped has not failed, whatever it throws.
                 stop.ThrowIfCancellationRequested();
-                options.OnError?.Invoke(e, message);
+                options.OnError?.Invoke(e, alone);
+                size.Failed(batch.Length);
+                if (alone is null) { return Step.Halve; }
                 failures++;
-                if (position is not null) { _failures[position.Partition] = (position.Offset, failures); }
+                if (alone.Position is { } position) { _failures[position.Partition] = (position.Offset, failures); }
                 if (failures >= options.MaxAttempts)
                 {
                     activity?.SetStatus(ActivityStatusCode.Error, e.Message);
-                    if (!await RejectAsync(json, message, e).ConfigureAwait(false)) { break; }
-                    return true;
+                    if (!await RejectAsync(alone, e).ConfigureAwait(false)) { break; }
+                    return Step.Done;
                 }
 
                 await PauseAsync(failures).ConfigureAwait(false);
-                if (IsHeartbeatDue) { return false; }
+                if (IsHeartbeatDue) { return Step.Receive; }
+            }
+            catch (QuorateException e) when (IsOutage(e) && e.Outcome == Outcome.NothingHappened && !source.IsTopic)
+            {
+                // The queue would deliver the messages again only after the visibility timeout.
+                options.OnError?.Invoke(e, alone);
+                await PauseAsync(++outages).ConfigureAwait(false);
             }
         }
 
-        if (!source.IsTopic) { ExtendVisibility(json, message); }
-        return false;
+        if (!source.IsTopic) { ExtendVisibility(batch[0]); }
+        return Step.Receive;
     }
 
-    // A record that has killed a consumer is the first of its partition for the next one, so only that needs a count.
-    private async Task<bool> CountAttemptAsync(JsonElement json, RecordPosition? position)
+    // Runs the handler, and returns false if a message is stale.
+    private async Task<bool> CommitAsync(ConsumedMessage[] batch)
     {
-        if (position is null || _begunPartitions.Contains(position.Partition)
-            || !json.TryGetProperty("attempt", out JsonElement attempt))
+        var runner = new TransactionRunner(calls)
         {
-            return true;
+            OnUnfinished = error => NoteFault(new InvalidOperationException(
+                "The consumer has stopped, because its handler returned before it had done its work. Check the writes "
+                + $"of the messages since {batch[0]}. {error.Message}",
+                error)),
+            BeforeCommit = transaction =>
+            {
+                ThrowIfFaulted();
+
+                // One step of a partition's offset covers all of its records.
+                foreach (IEnumerable<ConsumedMessage> some in
+                    batch.GroupBy(static one => one.Position?.Partition ?? (object)one))
+                {
+                    source.PartIn(transaction).AddAcknowledgement(
+                        some.First().Json.GetProperty("acknowledge"), some.Last().Json.GetProperty("acknowledge"));
+                }
+            },
+        };
+        TimeSpan never = Timeout.InfiniteTimeSpan;
+        CallbackRun? running = null;
+        ITimer watch = calls.Options.Time.CreateTimer(_ => ReportIfRunning(running!, batch), null, never, never);
+        await using (watch.ConfigureAwait(false))
+        {
+            TransactionResult result = await runner.RunAsync(Handle, stop).ConfigureAwait(false);
+            return result.Failure is { } failure ? throw failure : result.Committed;
         }
 
-        TransactionResult result = await new TransactionRunner(calls)
-            .RunAsync(async one => source.PartIn(one).AddAcknowledgement(attempt), stop).ConfigureAwait(false);
-        if (result.Committed) { _begunPartitions.Add(position.Partition); }
-        return result.Committed;
+        Task Handle(QuorateTransaction transaction)
+        {
+            running = transaction.Run;
+            watch.Change(SlowHandler, never);
+            return handler(batch.AsReadOnly(), transaction);
+        }
     }
 
-    // The work that a handler has left behind calls this from any thread, and nobody sees its own exception.
-    private void NoteUnfinished(ConsumedMessage message, InvalidOperationException error) =>
-        Interlocked.CompareExchange(
-            ref _unfinished,
-            new("The consumer has stopped, because its handler returned before it had done its work. Check the writes "
-                + $"of the messages since {message.Position?.ToString() ?? message.MessageId}. {error.Message}", error),
-            null);
+    private long FailuresOf(ConsumedMessage message) => message.Position is { } position
+        && _failures.TryGetValue(position.Partition, out (long Offset, long Count) last)
+        && last.Offset == position.Offset ? last.Count : (message.Deliveries ?? 1) - 1;
 
-    private void ThrowIfUnfinished()
+    private bool IsOverLimit(ConsumedMessage message) =>
+        message.Deliveries > Math.Max(MinDeliveryLimit, options.MaxAttempts);
+
+    // A record that has killed a consumer is the first of its partition for the next one, so only that needs a count.
+    private async Task<bool> CountAttemptsAsync(ConsumedMessage[] batch)
     {
-        if (Volatile.Read(ref _unfinished) is { } error) { throw error; }
+        IEnumerable<ConsumedMessage> firsts = batch
+            .Where(one => one.Position is { } position && !_begunPartitions.Contains(position.Partition)
+                && one.Json.TryGetProperty("attempt", out _))
+            .DistinctBy(static one => one.Position!.Partition);
+        foreach (ConsumedMessage[] some in firsts.Chunk(MaxOperations))
+        {
+            TransactionResult result = await new TransactionRunner(calls).RunAsync(
+                async transaction =>
+                {
+                    foreach (JsonElement attempt in some.Select(static one => one.Json.GetProperty("attempt")))
+                    {
+                        source.PartIn(transaction).AddAcknowledgement(attempt, attempt);
+                    }
+                },
+                stop).ConfigureAwait(false);
+            if (!result.Committed) { return false; }
+            _begunPartitions.UnionWith(some.Select(static one => one.Position!.Partition));
+        }
+
+        return true;
+    }
+
+    [SuppressMessage("Design", "CA1031", Justification = "On a timer's thread, an exception would end the process.")]
+    private void ReportIfRunning(CallbackRun run, ConsumedMessage[] batch)
+    {
+        if (run.HasEnded) { return; }
+        try
+        {
+            options.OnError?.Invoke(
+                new TimeoutException(
+                    $"The handler has been running for {SlowHandler.TotalSeconds} s, with "
+                    + $"{(batch.Length == 1 ? "the message" : $"{batch.Length} messages from")} {batch[0]}."),
+                batch is [var alone] ? alone : null);
+        }
+        catch (Exception e)
+        {
+            NoteFault(e);
+        }
+    }
+
+    // Other threads call this, such as work that a handler has left behind, and nobody sees their own exceptions.
+    private void NoteFault(Exception fault) => Interlocked.CompareExchange(ref _fault, fault, null);
+
+    private void ThrowIfFaulted()
+    {
+        if (Volatile.Read(ref _fault) is { } fault) { throw fault; }
     }
 
     // Otherwise, slow consumers would take a message from each other forever. A purge also makes a message stale, and
     // must not shorten the time.
-    private void ExtendVisibility(JsonElement stale, ConsumedMessage message)
+    private void ExtendVisibility(ConsumedMessage message)
     {
         double held = (calls.Now - _received).TotalSeconds;
-        long hidden = stale.TryGetProperty("visibilitySeconds", out JsonElement seconds)
+        long hidden = message.Json.TryGetProperty("visibilitySeconds", out JsonElement seconds)
             ? seconds.GetInt64()
             : _visibilitySeconds ?? 1;
         if (2 * held <= hidden) { return; }
         _visibilitySeconds = Math.Min((long)Math.Ceiling(2 * held), MaxVisibilitySeconds);
         options.OnError?.Invoke(
             new TimeoutException(
-                $"The consumer lost a message after {(long)Math.Ceiling(held)} s, and now hides messages for "
-                + $"{_visibilitySeconds} s."),
+                $"The consumer lost the message {message} after {(long)Math.Ceiling(held)} s, and now hides messages "
+                + $"for {_visibilitySeconds} s."),
             message);
     }
 
     // Returns false if the message is stale.
-    private async Task<bool> RejectAsync(JsonElement json, ConsumedMessage message, Exception failure)
+    private async Task<bool> RejectAsync(ConsumedMessage message, Exception failure)
     {
         string reason = failure is TransactionAbortedException abort ? abort.Reason : failure.Message;
         var request = new JsonObject
         {
             ["keyspace"] = source.Keyspace,
-            ["receipt"] = json.GetProperty("receipt").GetString(),
+            ["receipt"] = message.Json.GetProperty("receipt").GetString(),
 
             // The round trip replaces half a character at the cut.
             ["reason"] = Encoding.UTF8.GetString(
@@ -249,13 +368,17 @@ internal sealed class MessageConsumer(
     }
 
     // Without a listener there is still an activity, so that the trace reaches what the handler sends.
-    private Activity? StartActivity(ConsumedMessage message)
+    private Activity? StartActivity(ConsumedMessage[] batch)
     {
         string name = $"process {source.Name}";
-        bool isTraced = ActivityContext.TryParse(
-            message.Headers.GetValueOrDefault("traceparent")?.ToString(), null, true, out ActivityContext parent);
-        Activity? activity = QuorateTelemetry.Activities.StartActivity(name, ActivityKind.Consumer, parent);
-        if (activity is null && isTraced)
+        ActivityContext[] senders = [.. batch.Select(SenderOf).Where(static one => one != default).Distinct()];
+
+        // An activity has one parent, so a batch from several traces is only linked to them.
+        ActivityContext parent = senders is [var only] ? only : default;
+        Activity? activity = QuorateTelemetry.Activities.StartActivity(
+            name, ActivityKind.Consumer, parent,
+            links: senders.Length > 1 ? senders.Select(static one => new ActivityLink(one)) : null);
+        if (activity is null && parent != default)
         {
             activity = new Activity(name).SetParentId(parent.TraceId, parent.SpanId, parent.TraceFlags).Start();
         }

@@ -59,6 +59,12 @@ public class RefusedException : QuorateException
         : base(status, message, outcome, inner)
     {
     }
+
+    /// <summary>
+    /// What a transaction has named although it does not exist: <c>table</c>, <c>topic</c>, <c>queue</c> or
+    /// <c>exchange</c>. It is null for other refusals.
+    /// </summary>
+    public string? Missing { get; internal init; }
 }
 
 /// <summary>

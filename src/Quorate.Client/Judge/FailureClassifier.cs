@@ -90,6 +90,6 @@ internal static class FailureClassifier
         { Message: LeaseNotFound } => new LeaseNotFoundException(failure.Message, outcome, failure),
         { Message: WrongPassword } or { Status: StatusCode.PermissionDenied or StatusCode.Unauthenticated } =>
             new AccessDeniedException(failure.Status, failure.Message, outcome, failure),
-        _ => new RefusedException(failure.Status, failure.Message, outcome, failure),
+        _ => new RefusedException(failure.Status, failure.Message, outcome, failure) { Missing = failure.Missing },
     };
 }

@@ -1,52 +1,92 @@
+using System.Numerics;
+
 namespace Quorate.Client.Calls;
 
 /// <summary>
-/// The synchronization context of a transaction's callback. It notices async void methods, such as an async lambda for
-/// <see cref="List{T}.ForEach"/>, which the callback cannot await.
+/// The synchronization context of a callback from one await to the next. It notices async void methods, and passes on
+/// which reads and writes have led to this point; see <see cref="ConcurrencyGuard"/>.
 /// </summary>
-internal sealed class CallbackContext : SynchronizationContext
+internal sealed class CallbackContext(CallbackRun run, BigInteger past) : SynchronizationContext
 {
-    private volatile bool _hasEnded;
-    private volatile bool _hasAsyncVoid;
+    // While the thread hands out the answer to a read, this has the read as its past.
+    [ThreadStatic]
+    private static CallbackContext? _answer;
 
-    /// <summary>True if the callback has started an async void method.</summary>
-    public bool HasAsyncVoid => _hasAsyncVoid;
+    private readonly CallbackRun _run = run;
+    private readonly Lock _gate = new();
+    private BigInteger _past = past;
+
+    /// <summary>The set of the accesses that have led to this point.</summary>
+    public BigInteger Past
+    {
+        get { lock (_gate) { return _past; } }
+    }
+
+    /// <summary>Returns the thread's context if it belongs to this run.</summary>
+    public static CallbackContext? Of(CallbackRun run) =>
+        Current is CallbackContext context && context._run == run ? context : null;
 
     /// <summary>Starts the callback. Its continuations run where they would run without this context.</summary>
-    public Task Start(Func<QuorateTransaction, Task> body, QuorateTransaction transaction)
+    public static Task Start(CallbackRun run, Func<Task> body)
     {
         // A context would take precedence over the caller's own scheduler, and Blazor compares its own by identity.
-        if (Current is not null || TaskScheduler.Current != TaskScheduler.Default) { return body(transaction); }
-        SetSynchronizationContext(this);
+        SynchronizationContext? previous = Current;
+        if (previous is not (null or CallbackContext) || TaskScheduler.Current != TaskScheduler.Default)
+        {
+            return body();
+        }
+
+        SetSynchronizationContext(new CallbackContext(run, BigInteger.Zero));
         try
         {
-            return body(transaction);
+            return body();
         }
         finally
         {
-            SetSynchronizationContext(null);
+            SetSynchronizationContext(previous);
         }
     }
 
-    /// <summary>Notes that the callback has returned.</summary>
-    public void End() => _hasEnded = true;
-
-    public override void OperationStarted()
+    /// <summary>Completes the task of a read, so that the code that awaits it has the read in its past.</summary>
+    public static void HandOut(CallbackRun run, BigInteger read, Action complete)
     {
-        if (!_hasEnded) { _hasAsyncVoid = true; }
+        CallbackContext? previous = _answer;
+        _answer = new(run, read);
+        try
+        {
+            complete();
+        }
+        finally
+        {
+            _answer = previous;
+        }
     }
 
-    public override void Post(SendOrPostCallback d, object? state) => base.Post(one => Run(d, one), state);
+    /// <summary>Adds an access to the past.</summary>
+    public void Add(BigInteger access)
+    {
+        lock (_gate) { _past |= access; }
+    }
+
+    public override void OperationStarted() => _run.NoteAsyncVoid();
+
+    // A continuation follows the code before its await, and the code that has completed the awaited task.
+    public override void Post(SendOrPostCallback d, object? state)
+    {
+        CallbackContext? cause = Of(_run) ?? (_answer?._run == _run ? _answer : null);
+        var next = new CallbackContext(_run, Past | (cause?.Past ?? BigInteger.Zero));
+        base.Post(one => next.Run(d, one), state);
+    }
 
     private void Run(SendOrPostCallback work, object? state)
     {
         SynchronizationContext? previous = Current;
-        if (!_hasEnded) { SetSynchronizationContext(this); }
+        if (!_run.HasEnded) { SetSynchronizationContext(this); }
         try
         {
             work(state);
         }
-        catch (Exception) when (_hasAsyncVoid)
+        catch (Exception e) when (_run.Covers(e))
         {
             // The failure of an async void method would end the process. Its transaction fails instead.
         }

@@ -1,5 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Quorate.Client.Calls;
 using Attributes = System.Collections.Generic.Dictionary<string, Quorate.Client.DynamoDbValue>;
 
 namespace Quorate.Client;
@@ -8,7 +10,7 @@ namespace Quorate.Client;
 /// The part of a DynamoDB keyspace in a <see cref="QuorateTransaction"/>. A put or a delete replaces an earlier one of
 /// the same item. An update must be the only write of its item.
 /// </summary>
-public sealed class DynamoDbPart : TransactionPart
+public sealed partial class DynamoDbPart : TransactionPart
 {
     private readonly List<Write> _writes = [];
 
@@ -31,30 +33,13 @@ public sealed class DynamoDbPart : TransactionPart
     /// <param name="attributes">The names of the top-level attributes to read. Default: the whole item.</param>
     /// <returns>Those of the attributes that the item has, or null if the item does not exist.</returns>
     /// <exception cref="InvalidOperationException">The transaction has updated the item.</exception>
-    public async Task<Attributes?> GetAsync(string table, Attributes key, params string[] attributes)
+    /// <exception cref="ArgumentException">A name is a path into an attribute of the item.</exception>
+    public Task<Attributes?> GetAsync(string table, Attributes key, params string[] attributes)
     {
         ArgumentNullException.ThrowIfNull(attributes);
         JsonObject request = KeyRequest(table, key);
-        JsonObject keyJson = request["Key"]!.AsObject();
-        lock (Gate)
-        {
-            ThrowIfClosed();
-            if (LastWrite(table, keyJson) is { } write)
-            {
-                return write.Action == "update" ? throw UnknownState($"an item of the table '{table}'")
-                    : write.Action == "put" ? Select(write.Item, attributes)
-                    : null;
-            }
-        }
-
-        JsonElement found = await ReadAsync(
-            new("get", request), item => Unchanged(table, keyJson, attributes, JsonObject.Create(item)))
-            .ConfigureAwait(false);
-        lock (Gate)
-        {
-            _checkedKeyNames.Add(SchemaOf(table, keyJson));
-            return JsonObject.Create(found) is { } item ? Select(item, attributes) : null;
-        }
+        Place place = PlaceOf(table, request["Key"]!.AsObject());
+        return GuardRead([place], () => ReadAsync(table, request, [.. attributes]));
     }
 
     /// <summary>Requires that a condition holds for an item before the transaction.</summary>
@@ -108,11 +93,75 @@ public sealed class DynamoDbPart : TransactionPart
     /// <summary>Deletes an item at the commit.</summary>
     public void Delete(string table, Attributes key) => AddWrite("delete", table, KeyRequest(table, key));
 
+    /// <summary>Puts an item, and requires that a condition holds for it before the transaction.</summary>
+    /// <param name="table">The table.</param>
+    /// <param name="key">The item's primary key.</param>
+    /// <param name="item">The item, including its key.</param>
+    /// <param name="condition">A condition expression, such as <c>attribute_not_exists(id)</c>.</param>
+    /// <param name="values">The expression's values.</param>
+    /// <param name="names">The expression's attribute names.</param>
+    /// <exception cref="InvalidOperationException">The transaction has already written the item.</exception>
+    public void PutIf(
+        string table, Attributes key, Attributes item, string condition, Attributes? values = null,
+        Dictionary<string, string>? names = null)
+    {
+        if (!HasKey(Request(table, "Item", item)["Item"]!.AsObject(), KeyRequest(table, key)["Key"]!.AsObject()))
+        {
+            throw new ArgumentException("The item does not have this key.", nameof(item));
+        }
+
+        WriteIf(table, key, condition, values, names, () => Put(table, item));
+    }
+
+    /// <summary>Updates an item, and requires that a condition holds for it before the transaction.</summary>
+    /// <param name="table">The table.</param>
+    /// <param name="key">The item's primary key.</param>
+    /// <param name="update">An update expression, such as <c>SET stock = stock - :sold</c>.</param>
+    /// <param name="condition">A condition expression, such as <c>stock &gt;= :sold</c>.</param>
+    /// <param name="values">The values of both expressions.</param>
+    /// <param name="names">The attribute names of both expressions.</param>
+    /// <exception cref="InvalidOperationException">The transaction has already written the item.</exception>
+    public void UpdateIf(
+        string table, Attributes key, string update, string condition, Attributes? values = null,
+        Dictionary<string, string>? names = null)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(update);
+        ArgumentException.ThrowIfNullOrEmpty(condition);
+        WriteIf(
+            table, key, condition, ShareOf(values, condition, update), ShareOf(names, condition, update),
+            () => Update(table, key, update, ShareOf(values, update, condition), ShareOf(names, update, condition)));
+    }
+
+    /// <summary>Deletes an item, and requires that a condition holds for it before the transaction.</summary>
+    /// <inheritdoc cref="Require" path="/param"/>
+    /// <exception cref="InvalidOperationException">The transaction has already written the item.</exception>
+    public void DeleteIf(
+        string table, Attributes key, string condition, Attributes? values = null,
+        Dictionary<string, string>? names = null) =>
+        WriteIf(table, key, condition, values, names, () => Delete(table, key));
+
     private protected override string Describe(JsonObject condition) =>
         $"'{condition["ConditionExpression"]}' on an item of the table '{condition["TableName"]}'";
 
     // An ARN ends with the table's name.
     private static string NameOf(string table) => table[(table.LastIndexOf('/') + 1)..];
+
+    private static Place PlaceOf(string table, JsonObject key) => new($"{NameOf(table)}: " + string.Join(
+        ", ", key.OrderBy(static one => one.Key, StringComparer.Ordinal)
+            .Select(static one => $"{one.Key}={DynamoDbValue.IdentityOf(one.Value)}")));
+
+    private static bool HasKey(JsonObject item, JsonObject key) =>
+        key.All(one => DynamoDbValue.IdentityOf(one.Value) == DynamoDbValue.IdentityOf(item[one.Key]));
+
+    // The server refuses what an expression does not use. What neither uses stays, so that the server reports it.
+    private static Dictionary<string, T>? ShareOf<T>(Dictionary<string, T>? all, string expression, string other) =>
+        all?.Where(one => Uses(expression, one.Key) || !Uses(other, one.Key)).ToDictionary();
+
+    private static bool Uses(string expression, string placeholder) =>
+        Placeholder().Matches(expression).Any(match => match.Value == placeholder);
+
+    [GeneratedRegex("[#:][A-Za-z0-9_]+")]
+    private static partial Regex Placeholder();
 
     private static string SchemaOf(string table, JsonObject key) =>
         string.Join('\0', [NameOf(table), .. key.Select(static one => one.Key).Order(StringComparer.Ordinal)]);
@@ -171,12 +220,65 @@ public sealed class DynamoDbPart : TransactionPart
         return request;
     }
 
+    private async Task<Attributes?> ReadAsync(string table, JsonObject request, string[] attributes)
+    {
+        JsonObject key = request["Key"]!.AsObject();
+        lock (Gate)
+        {
+            ThrowIfClosed();
+            if (LastWrite(table, key) is { } write)
+            {
+                return write.Action == "update" ? throw UnknownState($"an item of the table '{table}'")
+                    : write.Action == "put" ? Select(write.Item, attributes)
+                    : null;
+            }
+        }
+
+        JsonElement found = await FetchAsync(
+            new("get", request), item => Unchanged(table, key, attributes, JsonObject.Create(item)))
+            .ConfigureAwait(false);
+        lock (Gate)
+        {
+            _checkedKeyNames.Add(SchemaOf(table, key));
+            return JsonObject.Create(found) is { } item ? Select(item, attributes) : null;
+        }
+    }
+
     private Attributes Select(JsonObject item, string[] attributes)
     {
+        // The name of a top-level attribute may contain a dot too.
+        foreach (string name in attributes)
+        {
+            if (!item.ContainsKey(name) && name.Split('.', '[')[0] is var top && item.ContainsKey(top))
+            {
+                throw new ArgumentException(
+                    $"A transaction reads only top-level attributes. Read '{top}' in place of '{name}'.",
+                    nameof(attributes));
+            }
+        }
+
         Attributes selected = item.Where(one => attributes.Length == 0 || attributes.Contains(one.Key))
             .ToDictionary(static one => one.Key, static one => DynamoDbValue.FromJson(one.Value!.ToJsonString()));
         if (selected.Count < item.Count) { _partialItems.Add(selected); }
         return selected;
+    }
+
+    private void WriteIf(
+        string table, Attributes key, string condition, Attributes? values, Dictionary<string, string>? names,
+        Action write)
+    {
+        JsonObject request = Request(table, key, "ConditionExpression", condition, values, names);
+        UnicodeText.Check(request);
+        lock (Gate)
+        {
+            if (LastWrite(table, request["Key"]!.AsObject()) is not null)
+            {
+                throw UnknownState($"an item of the table '{table}' for a condition");
+            }
+
+            write();
+            AddCondition(request);
+        }
     }
 
     private void AddWrite(string action, string table, JsonObject request)
@@ -195,7 +297,9 @@ public sealed class DynamoDbPart : TransactionPart
             }
 
             _writes.Add(new(AddOperation(new(action, request)), action, NameOf(table), item));
-            if (key is not null) { LastWrite(table, key); }
+            if (key is null) { return; }
+            LastWrite(table, key);
+            Note(action == "update" ? AccessKind.Change : AccessKind.Overwrite, PlaceOf(table, key));
         }
     }
 
@@ -204,8 +308,7 @@ public sealed class DynamoDbPart : TransactionPart
     {
         string name = NameOf(table);
         _keyNames[name] = [.. key.Select(static one => one.Key)];
-        List<Write> writes = _writes.FindAll(write => write.Table == name && key.All(
-            one => DynamoDbValue.IdentityOf(one.Value) == DynamoDbValue.IdentityOf(write.Item[one.Key])));
+        List<Write> writes = _writes.FindAll(write => write.Table == name && HasKey(write.Item, key));
         if (writes.Exists(static write => write.Action == "update")) { return writes[^1]; }
         foreach (Write replaced in writes.SkipLast(1))
         {

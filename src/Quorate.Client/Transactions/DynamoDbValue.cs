@@ -23,6 +23,9 @@ public sealed class DynamoDbValue
         return new(new() { ["S"] = value });
     }
 
+    /// <summary>Creates a string of one character.</summary>
+    public static implicit operator DynamoDbValue(char value) => value.ToString();
+
     /// <summary>Creates a number.</summary>
     public static implicit operator DynamoDbValue(decimal value) =>
         new(new() { ["N"] = value.ToString(CultureInfo.InvariantCulture) });

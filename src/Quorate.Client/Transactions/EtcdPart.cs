@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Quorate.Client.Calls;
 using Target = Quorate.FrontDoors.Etcd.Protos.Compare.Types.CompareTarget;
 
 namespace Quorate.Client;
@@ -21,22 +22,10 @@ public sealed class EtcdPart : TransactionPart
     /// Null if the key does not exist. After a put in this transaction, the result has the written value and lease. Its
     /// revisions and version are 0, because only the commit assigns them.
     /// </returns>
-    public async Task<KeyValue?> GetAsync(Blob key)
+    public Task<KeyValue?> GetAsync(Blob key)
     {
-        lock (Gate)
-        {
-            ThrowIfClosed();
-            if (_writes.TryGetValue(key, out Write? write)) { return write.State; }
-        }
-
-        JsonElement found = await ReadAsync(
-            new("get", ToJson(key)),
-            result => new() { ["key"] = ToJson(key), ["modRevision"] = NumberOf(result, "modRevision") })
-            .ConfigureAwait(false);
-        return found.ValueKind == JsonValueKind.Null ? null : new(
-            key, ToBlob(found.GetProperty("value")), NumberOf(found, "createRevision"), NumberOf(found, "modRevision"),
-            NumberOf(found, "version"),
-            long.Parse(found.GetProperty("lease").GetString()!, CultureInfo.InvariantCulture));
+        key = key.Copy();
+        return GuardRead([new(key)], () => ReadAsync(key));
     }
 
     /// <summary>
@@ -79,6 +68,7 @@ public sealed class EtcdPart : TransactionPart
     /// </param>
     public void Put(Blob key, Blob value, long leaseId = 0)
     {
+        (key, value) = (key.Copy(), value.Copy());
         JsonArray json = leaseId == 0
             ? new("put", ToJson(key), ToJson(value))
             : new("put", ToJson(key), ToJson(value), new JsonObject { ["lease"] = leaseId });
@@ -88,11 +78,13 @@ public sealed class EtcdPart : TransactionPart
     /// <summary>Deletes a key at the commit. The result is true if the key existed.</summary>
     public PendingResult<bool> Delete(Blob key)
     {
+        key = key.Copy();
         lock (Gate)
         {
             Write? earlier = _writes.GetValueOrDefault(key);
             Operation operation = Replace(key, new("delete", ToJson(key)), state: null);
-            return operation.Result(
+            return ResultOf(
+                operation,
                 result => earlier is null ? result.ValueKind != JsonValueKind.Null : earlier.State is not null);
         }
     }
@@ -100,11 +92,30 @@ public sealed class EtcdPart : TransactionPart
     private protected override string Describe(JsonObject condition) =>
         $"on the {condition.GetAt(1).Key} of the key '{condition["key"]}'";
 
+    private async Task<KeyValue?> ReadAsync(Blob key)
+    {
+        lock (Gate)
+        {
+            ThrowIfClosed();
+            if (_writes.TryGetValue(key, out Write? write)) { return write.State; }
+        }
+
+        JsonElement found = await FetchAsync(
+            new("get", ToJson(key)),
+            result => new() { ["key"] = ToJson(key), ["modRevision"] = NumberOf(result, "modRevision") })
+            .ConfigureAwait(false);
+        return found.ValueKind == JsonValueKind.Null ? null : new(
+            key, ToBlob(found.GetProperty("value")), NumberOf(found, "createRevision"), NumberOf(found, "modRevision"),
+            NumberOf(found, "version"),
+            long.Parse(found.GetProperty("lease").GetString()!, CultureInfo.InvariantCulture));
+    }
+
     private Operation Replace(Blob key, JsonArray json, KeyValue? state)
     {
         Write? earlier = _writes.GetValueOrDefault(key);
         if (earlier is { IsFinal: true }) { throw RequiredBetweenWrites($"the key '{key}'"); }
         Operation operation = AddOperation(json);
+        Note(AccessKind.Overwrite, new Place(key));
         if (earlier is { IsFirst: true, State: null })
         {
             // The result of that delete depends on the stored key.
@@ -121,7 +132,7 @@ public sealed class EtcdPart : TransactionPart
     }
 
     private long NumberOf(JsonElement found, string field) => found.ValueKind == JsonValueKind.Null ? 0
-        : Calls.TransactionRpc.Field(found, field) is { ValueKind: JsonValueKind.Number } number ? number.GetInt64()
+        : TransactionRpc.Field(found, field) is { ValueKind: JsonValueKind.Number } number ? number.GetInt64()
         : throw new RefusedException(
             StatusCode.InvalidArgument, $"The keyspace '{Keyspace}' is not an etcd keyspace.", Outcome.NothingHappened);
 

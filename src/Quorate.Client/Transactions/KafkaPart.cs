@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Quorate.Client.Calls;
 
 namespace Quorate.Client;
 
@@ -35,7 +36,7 @@ public sealed class KafkaPart : TransactionPart
     }
 
     /// <summary>
-    /// The hash for the later calls of <see cref="Produce"/>. Until it is set, the server uses the topic's own hash,
+    /// The hash for the later calls of <c>Produce</c>. Until it is set, the server uses the topic's own hash,
     /// although this property returns <see cref="KafkaPartitioner.Murmur2"/>.
     /// </summary>
     public KafkaPartitioner Partitioner
@@ -43,6 +44,11 @@ public sealed class KafkaPart : TransactionPart
         get => _partitioner ?? KafkaPartitioner.Murmur2;
         set => _partitioner = Enum.IsDefined(value) ? value : throw new ArgumentOutOfRangeException(nameof(value));
     }
+
+    /// <summary>Appends a record without a key at the commit.</summary>
+    /// <param name="topic">The topic.</param>
+    /// <param name="value">The record's value.</param>
+    public PendingResult<RecordPosition> Produce(string topic, Blob value) => Produce(topic, key: null, value);
 
     /// <summary>Appends a record at the commit.</summary>
     /// <param name="topic">The topic.</param>
@@ -85,6 +91,7 @@ public sealed class KafkaPart : TransactionPart
             AddOperation(new("commit", group, topic, partition, offset));
             _commits[(group, topic, partition)] = offset;
             _commitCount++;
+            Note(AccessKind.Overwrite, new Place((group, topic, partition)));
         }
     }
 
@@ -92,18 +99,19 @@ public sealed class KafkaPart : TransactionPart
     /// Reads a consumer group's committed offset now. The transaction commits only if it has not changed by then.
     /// </summary>
     /// <returns>Null if the group has not committed an offset for the partition.</returns>
-    public async Task<long?> GetOffsetAsync(string group, string topic, int partition)
-    {
-        lock (Gate)
+    public Task<long?> GetOffsetAsync(string group, string topic, int partition) =>
+        GuardRead([new((group, topic, partition))], async () =>
         {
-            ThrowIfClosed();
-            if (_commits.TryGetValue((group, topic, partition), out long offset)) { return offset; }
-        }
+            lock (Gate)
+            {
+                ThrowIfClosed();
+                if (_commits.TryGetValue((group, topic, partition), out long offset)) { return offset; }
+            }
 
-        long? stored = await ReadOffsetAsync(group, topic, partition).ConfigureAwait(false);
-        lock (Gate) { _guarded.Add((group, topic, partition)); }
-        return stored;
-    }
+            long? stored = await ReadOffsetAsync(group, topic, partition).ConfigureAwait(false);
+            lock (Gate) { _guarded.Add((group, topic, partition)); }
+            return stored;
+        });
 
     /// <summary>Requires that a consumer group has this offset before the transaction, or none if it is null.</summary>
     public void RequireOffset(string group, string topic, int partition, long? offset)
@@ -138,7 +146,7 @@ public sealed class KafkaPart : TransactionPart
     private static JsonObject ConditionOf(string group, string topic, int partition, long? offset) =>
         new() { ["group"] = group, ["topic"] = topic, ["partition"] = partition, ["offset"] = offset };
 
-    private async Task<long?> ReadOffsetAsync(string group, string topic, int partition) => OffsetOf(await ReadAsync(
+    private async Task<long?> ReadOffsetAsync(string group, string topic, int partition) => OffsetOf(await FetchAsync(
         new("offset", group, topic, partition), result => ConditionOf(group, topic, partition, OffsetOf(result)))
         .ConfigureAwait(false));
 }

@@ -1,27 +1,45 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.ExceptionServices;
 using Quorate.Client.Calls;
 
 namespace Quorate.Client;
 
 /// <summary>
-/// One run of a transaction across keyspaces; see <see cref="QuorateClient.TransactAsync{T}"/>. Reads go to the cluster
+/// One run of a transaction across keyspaces; see <c>QuorateClient.TransactAsync</c>. Reads go to the cluster
 /// at once, and writes are sent with the commit. A read after a write returns the written state, or throws
 /// <see cref="InvalidOperationException"/> if only the server can compute that state.
 /// </summary>
-/// <remarks>Several reads may be in progress at a time. Await all of them before the callback returns.</remarks>
+/// <remarks>
+/// Several tasks may use it at a time, and the callback must await all of them. If they could lose each other's writes,
+/// the transaction fails with <see cref="ConcurrentUseException"/>.
+/// </remarks>
 public sealed class QuorateTransaction
 {
     private readonly List<TransactionPart> _parts = [];
     private TransactionAbortedException? _abort;
+    private volatile ExceptionDispatchInfo? _fault;
     private bool _isClosed;
     private bool _isAbandoned;
     private bool _hasReturned;
 
-    internal QuorateTransaction(TransactionRunner runner, CancellationToken stop) => (Runner, Stop) = (runner, stop);
+    internal QuorateTransaction(TransactionRunner runner, CancellationToken stop, CancellationToken ended)
+    {
+        (Runner, Stop, Ended) = (runner, stop, ended);
+        Run = new(runner.AllowsAsyncVoid);
+        Guard = new(Run);
+    }
 
     internal TransactionRunner Runner { get; }
 
+    internal CallbackRun Run { get; }
+
+    internal ConcurrencyGuard Guard { get; }
+
+    /// <summary>The caller's token.</summary>
     internal CancellationToken Stop { get; }
+
+    /// <summary>Canceled with <see cref="Stop"/>, and when the run is over, so that no read outlives it.</summary>
+    internal CancellationToken Ended { get; }
 
     internal Lock Gate { get; } = new();
 
@@ -65,8 +83,9 @@ public sealed class QuorateTransaction
         lock (Gate)
         {
             _isClosed = true;
+            ThrowIfFailed();
             if (_abort is not null) { throw _abort; }
-            if (!_parts.Exists(static part => part.IsReading))
+            if (!Guard.IsReading)
             {
                 _hasReturned = true;
                 return [.. _parts.Where(static part => !part.IsEmpty)];
@@ -87,6 +106,14 @@ public sealed class QuorateTransaction
             return [.. _parts.Where(static part => part.HasReadConditions)];
         }
     }
+
+    /// <summary>Prevents the commit, whatever the callback does next. The first fault is reported.</summary>
+    internal void Fail(InvalidOperationException fault)
+    {
+        lock (Gate) { _fault ??= ExceptionDispatchInfo.Capture(ExceptionDispatchInfo.SetCurrentStackTrace(fault)); }
+    }
+
+    internal void ThrowIfFailed() => _fault?.Throw();
 
     internal void ThrowIfAbandoned()
     {

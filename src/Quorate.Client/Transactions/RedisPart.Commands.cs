@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 
 namespace Quorate.Client;
 
@@ -26,6 +27,9 @@ public sealed partial class RedisPart
     /// <summary>Sets a counter, and removes the key's expiry (<c>SET</c>).</summary>
     public void Set(Blob key, long value) => Set(key, Text(value));
 
+    /// <summary>Sets a string of one character, and removes the key's expiry (<c>SET</c>).</summary>
+    public void Set(Blob key, char value) => Set(key, value.ToString());
+
     /// <summary>Sets a string that expires (<c>SET PX</c>).</summary>
     public void Set(Blob key, Blob value, TimeSpan timeToLive) =>
         Execute("SET", key, value, "PX", Milliseconds(timeToLive));
@@ -35,6 +39,9 @@ public sealed partial class RedisPart
 
     /// <summary>Deletes a key (<c>DEL</c>). The result is true if it existed.</summary>
     public PendingResult<bool> Delete(Blob key) => Execute(IsPositive, "DEL", key);
+
+    /// <summary>Deletes several keys (<c>DEL</c>). The result is the number of those that existed.</summary>
+    public PendingResult<long> Delete(params Blob[] keys) => Execute(Integer, "DEL", keys);
 
     /// <summary>Lets a key expire (<c>PEXPIRE</c>). The result is true if the key exists.</summary>
     public PendingResult<bool> Expire(Blob key, TimeSpan timeToLive) =>
@@ -77,10 +84,18 @@ public sealed partial class RedisPart
     public PendingResult<long> ListRightPush(Blob key, Blob value) => Execute(Integer, "RPUSH", key, value);
 
     /// <summary>Removes the first element of a list (<c>LPOP</c>). The result is that element, or null.</summary>
-    public PendingResult<Blob?> ListLeftPop(Blob key) => Execute(BlobOrNull, "LPOP", key);
+    [OverloadResolutionPriority(1)]
+    public PendingElement ListLeftPop(in Blob key) => new(Execute(BlobOrNull, "LPOP", key));
+
+    /// <summary>Removes the first element of a list, for programs that were compiled with release 5.</summary>
+    public PendingResult<Blob?> ListLeftPop(Blob key) => ListLeftPop(in key);
 
     /// <summary>Removes the last element of a list (<c>RPOP</c>). The result is that element, or null.</summary>
-    public PendingResult<Blob?> ListRightPop(Blob key) => Execute(BlobOrNull, "RPOP", key);
+    [OverloadResolutionPriority(1)]
+    public PendingElement ListRightPop(in Blob key) => new(Execute(BlobOrNull, "RPOP", key));
+
+    /// <summary>Removes the last element of a list, for programs that were compiled with release 5.</summary>
+    public PendingResult<Blob?> ListRightPop(Blob key) => ListRightPop(in key);
 
     /// <summary>Reads whether a set has a member (<c>SISMEMBER</c>).</summary>
     public Task<bool> SetContainsAsync(Blob key, Blob member) => ReadAsync(IsPositive, "SISMEMBER", key, member);
@@ -144,7 +159,4 @@ public sealed partial class RedisPart
         "-inf" => double.NegativeInfinity,
         var text => double.Parse(text, CultureInfo.InvariantCulture),
     };
-
-    private async Task<T> ReadAsync<T>(Func<RedisReply, T> resultOf, string command, params Blob[] arguments) =>
-        resultOf(await ReadAsync(command, arguments).ConfigureAwait(false));
 }

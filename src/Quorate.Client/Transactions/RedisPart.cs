@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using System.Globalization;
+using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Client.Calls;
@@ -9,13 +10,14 @@ namespace Quorate.Client;
 /// <summary>The part of a Redis keyspace in a <see cref="QuorateTransaction"/>.</summary>
 public sealed partial class RedisPart : TransactionPart
 {
+    private const int MaxRepeatedBytes = 256 * 1024;
+
     // A read is sent at once, so a write must not pass for one. The replies of these depend on the data alone.
     private static readonly FrozenSet<string> Reads = FrozenSet.Create(
-        StringComparer.OrdinalIgnoreCase,
         "BITCOUNT", "EXISTS", "GET", "GETBIT", "GETRANGE", "HEXISTS", "HGET", "HGETALL", "HKEYS", "HLEN", "HMGET",
-        "HSTRLEN", "HVALS", "LINDEX", "LLEN", "LPOS", "LRANGE", "SCARD", "SISMEMBER", "SMEMBERS", "SMISMEMBER",
-        "STRLEN", "TYPE", "XLEN", "XRANGE", "XREVRANGE", "ZCARD", "ZCOUNT", "ZMSCORE", "ZRANGE", "ZRANK", "ZREVRANK",
-        "ZSCORE");
+        "HSTRLEN", "HVALS", "JSON.GET", "LINDEX", "LLEN", "LPOS", "LRANGE", "MGET", "SCARD", "SISMEMBER", "SMEMBERS",
+        "SMISMEMBER", "STRLEN", "TYPE", "XLEN", "XRANGE", "XREVRANGE", "ZCARD", "ZCOUNT", "ZMSCORE", "ZRANGE", "ZRANK",
+        "ZREVRANK", "ZSCORE");
 
     private readonly RedisWrites _writes = new();
 
@@ -32,34 +34,11 @@ public sealed partial class RedisPart : TransactionPart
     /// The command is not one of the supported reads, which the message lists.
     /// </exception>
     /// <exception cref="InvalidOperationException">
-    /// An earlier command of the transaction may have changed the key. Only <c>GET</c> after a plain <c>SET</c> or
-    /// <c>DEL</c>, and <c>HGET</c> after <c>HSET</c>, return what was written.
+    /// An earlier command of the transaction may have changed the key or the field. Only <c>GET</c>, <c>MGET</c>,
+    /// <c>EXISTS</c>, <c>HGET</c> and <c>HEXISTS</c> return what <c>SET</c>, <c>DEL</c> and <c>HSET</c> have written.
     /// </exception>
-    public async Task<RedisReply> ReadAsync(string command, params Blob[] arguments)
-    {
-        if (!Reads.Contains(command))
-        {
-            throw new ArgumentException(
-                $"A transaction cannot read with {command}. Use Execute, or one of {string.Join(", ", Reads.Order())}.",
-                nameof(command));
-        }
-
-        JsonArray json = CommandOf(command, arguments);
-        lock (Gate)
-        {
-            ThrowIfClosed();
-            if (_writes.MayHaveChanged(command, arguments))
-            {
-                return _writes.TryAnswer(command, arguments, out Blob? value)
-                    ? new(JsonElement.Parse(value is { } bytes ? ToJson(bytes).ToJsonString() : "null"))
-                    : throw UnknownState($"{command} {string.Join(' ', arguments)}");
-            }
-        }
-
-        return new(await ReadAsync(
-            json, reply => new() { ["read"] = json.DeepClone(), ["equals"] = JsonNode.Parse(reply.GetRawText()) })
-            .ConfigureAwait(false));
-    }
+    public Task<RedisReply> ReadAsync(string command, params Blob[] arguments) =>
+        ReadAsync(static reply => reply, command, arguments);
 
     /// <summary>
     /// Runs a command at the commit. Unlike in <c>MULTI</c>, an error such as <c>WRONGTYPE</c> aborts the whole
@@ -68,20 +47,84 @@ public sealed partial class RedisPart : TransactionPart
     public PendingResult<RedisReply> Execute(string command, params Blob[] arguments) =>
         Execute(static reply => reply, command, arguments);
 
-    private static JsonArray CommandOf(string command, Blob[] arguments)
+    private static (string Command, Blob[] Arguments) Checked(string command, Blob[] arguments)
     {
         ArgumentException.ThrowIfNullOrEmpty(command);
         ArgumentNullException.ThrowIfNull(arguments);
-        return new([(JsonNode)command, .. arguments.Select(static argument => ToJson(argument))]);
+        return (command.ToUpperInvariant(), Array.ConvertAll(arguments, static argument => argument.Copy()));
+    }
+
+    private static JsonArray CommandOf(string command, Blob[] arguments) =>
+        new([(JsonNode)command, .. arguments.Select(static argument => ToJson(argument))]);
+
+    private static RedisReply ReplyOf(string json) => new(JsonElement.Parse(json));
+
+    // A large value in the condition would count toward the size of the transaction a second time.
+    private static JsonObject Unchanged(JsonArray read, JsonElement reply) =>
+        reply.ValueKind is JsonValueKind.String or JsonValueKind.Object
+        && new RedisReply(reply) is { Error: null } text && text.AsBlob() is { Length: > MaxRepeatedBytes } large
+            ? new() { ["read"] = read, ["sha256"] = Convert.ToHexStringLower(SHA256.HashData(large.Memory.Span)) }
+            : new() { ["read"] = read, ["equals"] = JsonNode.Parse(reply.GetRawText()) };
+
+    private Task<T> ReadAsync<T>(Func<RedisReply, T> resultOf, string command, params Blob[] arguments)
+    {
+        (command, arguments) = Checked(command, arguments);
+        if (!Reads.Contains(command))
+        {
+            string advice = command is "TTL" or "PTTL" or "HTTL" or "HPTTL"
+                ? "Its reply changes with time. Store the deadline in a value, or use Execute and the result after "
+                    + "the commit."
+                : $"Use Execute, or one of {string.Join(", ", Reads.Order())}.";
+            return Task.FromException<T>(
+                new ArgumentException($"A transaction cannot read with {command}. {advice}", nameof(command)));
+        }
+
+        return GuardRead(
+            RedisWrites.PlacesOf(command, arguments, isRead: true),
+            async () => resultOf(await AnswerAsync(command, arguments).ConfigureAwait(false)));
+    }
+
+    private async Task<RedisReply> AnswerAsync(string command, Blob[] arguments)
+    {
+        // The keys may be in different slots, and the transaction may have written some of them.
+        if (command is "MGET" or "EXISTS" && arguments.Length > 1)
+        {
+            RedisReply[] replies =
+                await Task.WhenAll(arguments.Select(key => AnswerAsync(command, [key]))).ConfigureAwait(false);
+            return ReplyOf(command == "MGET"
+                ? $"[{string.Join(',', replies.Select(static one => one.Json[0].GetRawText()))}]"
+                : Text(replies.Sum(Integer)).ToString());
+        }
+
+        lock (Gate)
+        {
+            ThrowIfClosed();
+            if (_writes.MayHaveChanged(command, arguments))
+            {
+                return _writes.TryAnswer(command, arguments, out JsonNode? known)
+                    ? ReplyOf(known?.ToJsonString() ?? "null")
+                    : throw UnknownState($"{command} {string.Join(' ', arguments)}");
+            }
+        }
+
+        return new(await FetchAsync(
+            CommandOf(command, arguments), reply => Unchanged(CommandOf(command, arguments), reply))
+            .ConfigureAwait(false));
     }
 
     private PendingResult<T> Execute<T>(Func<RedisReply, T> resultOf, string command, params Blob[] arguments)
     {
+        (string name, arguments) = Checked(command, arguments);
         JsonArray json = CommandOf(command, arguments);
         lock (Gate)
         {
             PendingResult<T> result = AddOperation(json, reply => resultOf(new(reply)));
-            if (!Reads.Contains(command)) { _writes.Add(command, arguments); }
+            if (!Reads.Contains(name))
+            {
+                _writes.Add(name, arguments);
+                Note(RedisWrites.KindOf(name), RedisWrites.PlacesOf(name, arguments, isRead: false));
+            }
+
             return result;
         }
     }

@@ -1,6 +1,8 @@
+using System.Numerics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
+using Quorate.Client.Calls;
 
 namespace Quorate.Client;
 
@@ -11,7 +13,6 @@ public abstract class TransactionPart
     private readonly List<(JsonObject Json, Origin Origin)> _conditions = [];
     private readonly List<Operation> _operations = [];
     private (string User, string Password)? _login;
-    private int _pendingReads;
     private bool _hasRead;
 
     private protected TransactionPart(QuorateTransaction transaction, string keyspace) =>
@@ -36,8 +37,6 @@ public abstract class TransactionPart
     internal int OperationCount => _operations.Count;
 
     internal bool IsEmpty => _operations.Count == 0 && _conditions.Count == 0;
-
-    internal bool IsReading => _pendingReads > 0;
 
     internal bool HasReadConditions => _conditions.Exists(static one => one.Origin == Origin.Read);
 
@@ -99,17 +98,17 @@ public abstract class TransactionPart
         return json;
     }
 
-    /// <summary>Adds the "acknowledge" of a received message.</summary>
-    internal void AddAcknowledgement(JsonElement acknowledge)
+    /// <summary>Adds the conditions of one message's "acknowledge", and the operations of another's.</summary>
+    internal void AddAcknowledgement(JsonElement first, JsonElement last)
     {
         lock (Gate)
         {
-            _conditions.AddRange(Elements("if").Select(static one => (JsonObject.Create(one)!, Origin.Message)));
+            _conditions.AddRange(Elements(first, "if").Select(static one => (JsonObject.Create(one)!, Origin.Message)));
             _operations.AddRange(
-                Elements("then").Select(static one => new Operation(JsonArray.Create(one)!, Origin.Message)));
+                Elements(last, "then").Select(static one => new Operation(JsonArray.Create(one)!, Origin.Message)));
         }
 
-        JsonElement[] Elements(string name) =>
+        static JsonElement[] Elements(JsonElement acknowledge, string name) =>
             acknowledge.TryGetProperty(name, out JsonElement all) ? [.. all.EnumerateArray()] : [];
     }
 
@@ -165,40 +164,93 @@ public abstract class TransactionPart
     }
 
     private protected PendingResult<T> AddOperation<T>(JsonArray json, Func<JsonElement, T> resultOf) =>
-        AddOperation(json).Result(resultOf);
+        ResultOf(AddOperation(json), resultOf);
+
+    private protected PendingResult<T> ResultOf<T>(Operation operation, Func<JsonElement, T> resultOf)
+    {
+        var result = new PendingResult<T>(_transaction.Run);
+        operation.Complete += reply => result.Set(() => resultOf(reply));
+        return result;
+    }
 
     /// <summary>Removes an operation that a later one replaces. The caller holds the gate.</summary>
     private protected void Remove(Operation operation) => _operations.Remove(operation);
 
+    /// <summary>Shows an access to the <see cref="ConcurrencyGuard"/>. The caller holds the gate.</summary>
+    /// <remarks>A conflict does not throw here, because an exception on a bare thread would end the process.</remarks>
+    private protected BigInteger Note(AccessKind kind, params Place[] places)
+    {
+        if (!_transaction.Guard.TryAdd(this, kind, places, out BigInteger bit))
+        {
+            _transaction.Fail(new ConcurrentUseException(Keyspace, places[0].Key));
+        }
+
+        return bit;
+    }
+
+    /// <summary>Runs a read of the callback. Neither this method nor its callers may be async.</summary>
+    private protected Task<T> GuardRead<T>(Place[] places, Func<Task<T>> read)
+    {
+        BigInteger bit;
+        lock (Gate) { bit = Note(AccessKind.Read, places); }
+        Task<T> reading = ReadAndEndAsync();
+        if (reading.IsCompleted)
+        {
+            CallbackContext.Of(_transaction.Run)?.Add(bit);
+            return reading;
+        }
+
+        var answer = new TaskCompletionSource<T>();
+        reading.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(
+            () => CallbackContext.HandOut(_transaction.Run, bit, () => answer.SetFromTask(reading)));
+        return answer.Task;
+
+        async Task<T> ReadAndEndAsync()
+        {
+            try
+            {
+                _transaction.ThrowIfFailed();
+                return await read().ConfigureAwait(false);
+            }
+            finally
+            {
+                lock (Gate) { _transaction.Guard.EndRead(bit); }
+                _transaction.ThrowIfFailed();
+            }
+        }
+    }
+
     /// <summary>Runs an operation now, and makes the commit depend on its result.</summary>
-    private protected async Task<JsonElement> ReadAsync(JsonArray operation, Func<JsonElement, JsonObject> conditionOf)
+    private protected async Task<JsonElement> FetchAsync(JsonArray operation, Func<JsonElement, JsonObject> conditionOf)
     {
         UnicodeText.Check(operation);
         JsonObject part;
         lock (Gate)
         {
-            _pendingReads++;
             _hasRead = true;
             part = NewJson();
         }
 
+        part["then"] = new JsonArray(operation);
+        JsonElement result;
         try
         {
-            part["then"] = new JsonArray(operation);
-            JsonElement result = await _transaction.Runner.ReadAsync(part, _transaction.Stop).ConfigureAwait(false);
-            JsonObject condition = conditionOf(result);
-            lock (Gate)
-            {
-                _transaction.ThrowIfAbandoned();
-                _conditions.Add((condition, Origin.Read));
-            }
-
-            return result;
+            result = await _transaction.Runner.ReadAsync(part, _transaction.Ended).ConfigureAwait(false);
         }
-        finally
+        catch (CallCanceledException)
         {
-            lock (Gate) { _pendingReads--; }
+            if (!_transaction.Stop.IsCancellationRequested) { ThrowIfClosed(); }
+            throw new CallCanceledException(Outcome.NothingHappened, _transaction.Stop);
         }
+
+        JsonObject condition = conditionOf(result);
+        lock (Gate)
+        {
+            _transaction.ThrowIfAbandoned();
+            _conditions.Add((condition, Origin.Read));
+        }
+
+        return result;
     }
 
     private JsonObject NewJson() => _login is var (user, password)
@@ -213,12 +265,5 @@ public abstract class TransactionPart
         public Origin Origin => origin;
 
         public Action<JsonElement>? Complete { get; set; }
-
-        public PendingResult<T> Result<T>(Func<JsonElement, T> resultOf)
-        {
-            var result = new PendingResult<T>();
-            Complete += reply => result.Set(() => resultOf(reply));
-            return result;
-        }
     }
 }

@@ -22,32 +22,6 @@ public sealed class TransactionResult
     internal ConditionFailedException? Failure { get; init; }
 }
 
-/// <summary>The result of an operation, which is available once its transaction has committed.</summary>
-/// <typeparam name="T">The type of the result.</typeparam>
-public sealed class PendingResult<T>
-{
-    // A reply of an unexpected type must not make a committed transaction throw, so it is converted on demand.
-    private Func<T>? _value;
-
-    internal PendingResult()
-    {
-    }
-
-    /// <summary>True after the commit, unless the server omitted the results because they were too large.</summary>
-    public bool HasValue => _value is not null;
-
-    /// <summary>The result.</summary>
-    /// <exception cref="InvalidOperationException"><see cref="HasValue"/> is false.</exception>
-    public T Value => _value is not null
-        ? _value()
-        : throw new InvalidOperationException("The transaction has not committed, or the server omitted its results.");
-
-    /// <summary>Returns the text of <see cref="Value"/>. It throws before the commit, as that property does.</summary>
-    public override string ToString() => $"{Value}";
-
-    internal void Set(Func<T> value) => _value = value;
-}
-
 /// <summary>The callback has called <see cref="QuorateTransaction.Abort"/>. Nothing was written.</summary>
 public class TransactionAbortedException : QuorateException
 {

@@ -77,7 +77,8 @@ internal static class TransactionRpc
                 + "It is etcd, an older version of Quorate, or a port that serves only gRPC.";
         }
 
-        throw new RpcFailure(code, message, wasSent: true) { Kind = kind };
+        string? missing = Field(error, "missing") is { ValueKind: JsonValueKind.String } what ? what.GetString() : null;
+        throw new RpcFailure(code, message, wasSent: true) { Kind = kind, Missing = missing };
     }
 
     /// <summary>A field of an object; undefined if there is no such field or no object.</summary>

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Collections;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -13,9 +12,6 @@ namespace Quorate.Client.Calls;
 /// </summary>
 internal sealed class TransactionRunner(CallPipeline calls)
 {
-    private const string UnfinishedResult =
-        "The result of the callback is a task or a lazy sequence. Await it, or call ToList, in the callback.";
-
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Gets the error if a callback returns before it has done its work, which may show only later.</summary>
@@ -27,12 +23,6 @@ internal sealed class TransactionRunner(CallPipeline calls)
     /// <summary>Runs between the callback and the commit.</summary>
     public Action<QuorateTransaction>? BeforeCommit { get; init; }
 
-    /// <summary>Returns the value of a callback, unless it is work that the callback has not finished.</summary>
-    public T Finished<T>(T value) => value is Task or (IEnumerable and IEnumerator) || IsWork(typeof(T))
-        || (value is IEnumerable<Task> tasks && tasks.Any(static task => !task.IsCompletedSuccessfully))
-            ? throw Unfinished(UnfinishedResult)
-            : value;
-
     /// <summary>Reports a callback that has returned before it had done its work, and returns the error.</summary>
     public InvalidOperationException Unfinished(string message)
     {
@@ -41,7 +31,7 @@ internal sealed class TransactionRunner(CallPipeline calls)
         return error;
     }
 
-    /// <inheritdoc cref="QuorateClient.RunTransactionAsync"/>
+    /// <summary>Runs the callback until its transaction has an outcome.</summary>
     public async Task<TransactionResult> RunAsync(
         Func<QuorateTransaction, Task> body, CancellationToken cancellationToken)
     {
@@ -49,11 +39,13 @@ internal sealed class TransactionRunner(CallPipeline calls)
         TimeSpan? firstConflict = null;
         for (int runs = 1; ; runs++)
         {
-            var transaction = new QuorateTransaction(this, cancellationToken);
+            ThrowIfCanceled(cancellationToken);
+            using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            var transaction = new QuorateTransaction(this, cancellationToken, ended.Token);
             TransactionResult? result;
             try
             {
-                await RunCallbackAsync(body, transaction).ConfigureAwait(false);
+                await transaction.Run.RunAsync(body, transaction).ConfigureAwait(false);
                 BeforeCommit?.Invoke(transaction);
                 result = await CommitAsync(transaction, runs).ConfigureAwait(false);
             }
@@ -65,6 +57,7 @@ internal sealed class TransactionRunner(CallPipeline calls)
             finally
             {
                 transaction.Abandon();
+                await ended.CancelAsync().ConfigureAwait(false);
             }
 
             // The answer may name only a required condition, although that was derived from an outdated read.
@@ -82,8 +75,9 @@ internal sealed class TransactionRunner(CallPipeline calls)
                     + "nothing.");
             }
 
-            await PauseAsync(runs == 1 ? default : backoff.Next(Random.Shared.NextDouble()), cancellationToken)
-                .ConfigureAwait(false);
+            TimeSpan pause = runs == 1 ? default : backoff.Next(Random.Shared.NextDouble());
+            await Task.Delay(pause, calls.Options.Time, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -106,13 +100,14 @@ internal sealed class TransactionRunner(CallPipeline calls)
         return body.WrittenMemory;
     }
 
-    private static bool IsWork(System.Type type) => type.IsAssignableTo(typeof(Task)) || type == typeof(ValueTask)
-        || (type.IsGenericType && type.GetGenericTypeDefinition() is var open
-            && (open == typeof(ValueTask<>) || open == typeof(IAsyncEnumerable<>)));
+    private static void ThrowIfCanceled(CancellationToken stop)
+    {
+        if (stop.IsCancellationRequested) { throw new CallCanceledException(Outcome.NothingHappened, stop); }
+    }
 
     // Reads come from different moments, so a callback may fail on a state that never existed.
-    private static bool MayFollowFromReads(Exception failure) => failure is not QuorateException
-        or TransactionAbortedException
+    private static bool MayFollowFromReads(Exception failure) => failure
+        is not (QuorateException or NestedTransactionException) or TransactionAbortedException
         or RefusedException { Status: StatusCode.InvalidArgument, Outcome: Outcome.NothingHappened };
 
     private static TransactionResult Committed(TransactionPart[] parts, JsonElement answer, int runs)
@@ -134,42 +129,12 @@ internal sealed class TransactionRunner(CallPipeline calls)
         return new(committed: true, runs, tokens.Count == 0 ? "0" : string.Join(',', tokens));
     }
 
-    private async Task RunCallbackAsync(Func<QuorateTransaction, Task> body, QuorateTransaction transaction)
-    {
-        var context = new CallbackContext();
-        Task running;
-        try
-        {
-            running = AllowsAsyncVoid ? body(transaction) : context.Start(body, transaction);
-            await running.ConfigureAwait(false);
-        }
-        finally
-        {
-            context.End();
-        }
-
-        if (context.HasAsyncVoid)
-        {
-            throw Unfinished(
-                "The callback started an async void method, such as an async lambda for ForEach, which it cannot "
-                + "await. Use a loop, or a method that returns a Task.");
-        }
-
-        for (System.Type? type = running.GetType(); type is not null; type = type.BaseType)
-        {
-            if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(Task<>)
-                && IsWork(type.GenericTypeArguments[0]))
-            {
-                throw Unfinished(UnfinishedResult);
-            }
-        }
-    }
-
     // Returns null if a read is outdated.
     private async Task<TransactionResult?> CommitAsync(QuorateTransaction transaction, int runs)
     {
         TransactionPart[] parts = transaction.Close();
         if (parts.Length == 0) { return new(committed: true, runs, sessionToken: "0"); }
+        ThrowIfCanceled(transaction.Stop);
         int operations = parts.Sum(static part => part.OperationCount);
         foreach (TransactionPart part in parts) { await part.PrepareAsync(operations).ConfigureAwait(false); }
 
@@ -199,12 +164,6 @@ internal sealed class TransactionRunner(CallPipeline calls)
         var request = new JsonObject { ["parts"] = new JsonArray([.. parts.Select(static one => one.ReadsToJson())]) };
         JsonElement answer = await SendAsync(request, onlyReads: true, transaction.Stop).ConfigureAwait(false);
         return !answer.TryGetProperty("failed", out _);
-    }
-
-    private async Task PauseAsync(TimeSpan pause, CancellationToken stop)
-    {
-        await Task.Delay(pause, calls.Options.Time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (stop.IsCancellationRequested) { throw new CallCanceledException(Outcome.NothingHappened, stop); }
     }
 
     private async Task<JsonElement> SendAsync(JsonObject request, bool onlyReads, CancellationToken stop)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
@@ -19,6 +20,7 @@ internal sealed class GrpcTransport : ITransport
         "use an address of --listen-client-urls, by default port 2379, with https:// if it uses TLS";
 
     private readonly HttpMessageInvoker _http;
+    private readonly ConcurrentDictionary<Uri, bool> _speaksHttp = [];
     private readonly int _mostAnswerBytes;
     private readonly string? _keyspace;
 
@@ -54,13 +56,14 @@ internal sealed class GrpcTransport : ITransport
         using HttpRequestMessage message = NewMessage(endpoint, rpc.Path, content, headers, rpc.IsJson);
         try
         {
+            bool isTransaction = rpc.IsJson && rpc.Path == TransactionRpc.Route.Path;
+            if (isTransaction) { await CheckPortAsync(endpoint, cancellationToken).ConfigureAwait(false); }
             using HttpResponseMessage response = await _http.SendAsync(message, cancellationToken).ConfigureAwait(false);
             if (rpc.IsJson)
             {
                 await response.Content.LoadIntoBufferAsync(_mostAnswerBytes, cancellationToken).ConfigureAwait(false);
                 byte[] bytes = await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false);
-                return (TResponse)(object)TransactionRpc.AnswerOf(
-                    (int)response.StatusCode, bytes, isTransaction: rpc.Path == TransactionRpc.Route.Path);
+                return (TResponse)(object)TransactionRpc.AnswerOf((int)response.StatusCode, bytes, isTransaction);
             }
 
             Stream body = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
@@ -112,7 +115,8 @@ internal sealed class GrpcTransport : ITransport
         bool isOtherProtocol = root is HttpProtocolException { ErrorCode: ProtocolError or Http11Required };
 
         // The ports of Kafka and of peers, and ports with TLS, close the connection, as a server that dies does.
-        bool mayBeOtherPort = wasSent || root is HttpIOException;
+        bool mayBeOtherPort = wasSent || root is HttpIOException
+            || root is SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown };
         string address = endpoint.GetLeftPart(UriPartial.Authority);
         string what = isOtherProtocol ? $"{address} does not speak gRPC: {UseEtcdPort}"
             : wasSent ? $"the connection to {endpoint} broke: {root.Message}"
@@ -136,6 +140,21 @@ internal sealed class GrpcTransport : ITransport
             socket.Dispose();
             throw;
         }
+    }
+
+    // The port of another protocol may just close the connection, as a member does that dies after a commit. So an
+    // endpoint gets its first transaction only when it has answered a harmless request, with any status.
+    private async ValueTask CheckPortAsync(Uri endpoint, CancellationToken cancellationToken)
+    {
+        if (_speaksHttp.ContainsKey(endpoint)) { return; }
+        using var probe = new HttpRequestMessage(HttpMethod.Get, new Uri(endpoint, "/version"))
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
+        using HttpResponseMessage response = await _http.SendAsync(probe, cancellationToken).ConfigureAwait(false);
+        await response.Content.CopyToAsync(Stream.Null, cancellationToken).ConfigureAwait(false);
+        _speaksHttp[endpoint] = true;
     }
 
     private HttpRequestMessage NewMessage(

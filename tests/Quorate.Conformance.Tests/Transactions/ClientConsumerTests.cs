@@ -151,6 +151,51 @@ public sealed class ClientConsumerTests(ClientServer server) : IAsyncDisposable
         Assert.Equal(["a 0 True"], await AppliedAsync(1));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Batches_apply_each_message_once_and_leave_out_a_poison_message(bool isTopic)
+    {
+        MessageSource source = await CreateAsync(isTopic, partitions: 3);
+        string[] sent = [.. Enumerable.Range(0, 400).Select(static number => $"{number}")];
+        foreach (string[] some in sent.Chunk(100)) { await SendAsync(isTopic, some); }
+        var deadLetters = new ConcurrentQueue<string>();
+
+        _consumers.Add(_client.ConsumeBatchAsync(
+            source,
+            async (batch, transaction) =>
+            {
+                if (batch.Any(static message => message.Text == "7")) { throw new FormatException(); }
+                transaction.Redis("redis").Execute("RPUSH", [_name, .. batch.Select(static one => one.Value!.Value)]);
+                transaction.Redis("redis").Increment($"{_name}:commits");
+            },
+            new() { MaxAttempts = 1, OnDeadLetter = (message, _) => deadLetters.Enqueue(message.Text) },
+            cancellationToken: _stop.Token));
+
+        Assert.Equal(sent.Except(["7"]).Order(), (await AppliedAsync(sent.Length - 1)).Order());
+        Assert.Equal(["7"], deadLetters);
+        long? commits = await _client.TransactAsync(one => one.Redis("redis").GetInt64Async($"{_name}:commits"));
+        Assert.InRange(commits ?? 0, 4, sent.Length / 10);
+    }
+
+    [Fact]
+    public async Task A_missing_table_ends_the_consumer_and_uses_up_no_deliveries()
+    {
+        MessageSource source = await CreateAsync(isTopic: true);
+        await SendAsync(isTopic: true, "a");
+
+        for (int start = 0; start < 2; start++)
+        {
+            RefusedException refusal = await Assert.ThrowsAsync<RefusedException>(() => _client
+                .ConsumeAsync(source, async (_, one) => one.DynamoDb("dynamodb").Put("absent", new() { ["id"] = "a" }))
+                .WaitAsync(Eventually.Deadline));
+            Assert.Equal("table", refusal.Missing);
+        }
+
+        Start(source, async (one, transaction) => transaction.Redis("redis").ListRightPush(_name, $"{one.Deliveries}"));
+        Assert.Equal(["1"], await AppliedAsync(1));
+    }
+
     private void Start(
         MessageSource source, Func<ConsumedMessage, QuorateTransaction, Task> handler,
         ConsumerOptions? options = null) =>

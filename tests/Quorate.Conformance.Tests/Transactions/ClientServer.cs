@@ -29,6 +29,9 @@ public sealed class ClientServer : IAsyncLifetime
 
     public Uri Endpoint => _cluster.Servers[0].Endpoint;
 
+    /// <summary>The ports of Redis, Kafka and AMQP.</summary>
+    public Uri[] OtherPorts => Array.ConvertAll<int, Uri>([0, 1, 3], protocol => new($"http://{Address(protocol)}"));
+
     public QuorateClientOptions Options() => new() { Endpoints = { Endpoint }, CallTimeout = Eventually.Deadline };
 
     /// <summary>Returns a positive number that no other test uses.</summary>

@@ -47,6 +47,8 @@ public sealed class ReadYourWritesTests(ClientServer server)
     private static long? Number(Blob? text) =>
         text is { } digits ? long.Parse(digits.ToString(), CultureInfo.InvariantCulture) : null;
 
+    private static async Task<long?> ConvertAsync<T>(Task<T> read, Func<T, long?> convert) => convert(await read);
+
     // Returns the number of reads that were answered after a write of their key.
     private async Task<int> RunAsync(string kind, int seed)
     {
@@ -82,14 +84,16 @@ public sealed class ReadYourWritesTests(ClientServer server)
         return reads.Count(static one => one.IsWritten && one.Read.IsCompletedSuccessfully);
     }
 
-    private async Task<long?> ReadAsync(string kind, QuorateTransaction transaction, int key) => kind switch
+    // It is not async, so that the transaction sees that the same task starts the read and makes the later writes.
+    private Task<long?> ReadAsync(string kind, QuorateTransaction transaction, int key) => kind switch
     {
-        "etcd" => Number((await transaction.Etcd("default").GetAsync(Name(key)))?.Value),
-        "strings" => await transaction.Redis("redis").GetInt64Async(Name(key)),
-        "hashes" => Number(await transaction.Redis("redis").HashGetAsync(_prefix, Name(key))),
-        "items" => (long?)(await transaction.DynamoDb("dynamodb")
-            .GetAsync("numbers", ItemKey(key), _random.Next(2) == 0 ? ["n"] : []))?["n"].AsNumber(),
-        _ => await transaction.Kafka("kafka").GetOffsetAsync(Name(key), "events", 0),
+        "etcd" => ConvertAsync(transaction.Etcd("default").GetAsync(Name(key)), static found => Number(found?.Value)),
+        "strings" => transaction.Redis("redis").GetInt64Async(Name(key)),
+        "hashes" => ConvertAsync(transaction.Redis("redis").HashGetAsync(_prefix, Name(key)), Number),
+        "items" => ConvertAsync(
+            transaction.DynamoDb("dynamodb").GetAsync("numbers", ItemKey(key), _random.Next(2) == 0 ? ["n"] : []),
+            static item => (long?)item?["n"].AsNumber()),
+        _ => transaction.Kafka("kafka").GetOffsetAsync(Name(key), "events", 0),
     };
 
     private void Write(string kind, QuorateTransaction transaction, int key, long value)
@@ -141,17 +145,14 @@ public sealed class ReadYourWritesTests(ClientServer server)
                 break;
             case ("hashes", 0):
                 redis.HashIncrement(_prefix, Name(key), value);
-                Expect(key, (old ?? 0) + value);
-                _computed.UnionWith(Enumerable.Range(0, Keys));
+                Expect(key, (old ?? 0) + value, isComputed: true);
                 break;
             case ("hashes", 1):
                 redis.HashDelete(_prefix, Name(key));
-                Expect(key, null);
-                _computed.UnionWith(Enumerable.Range(0, Keys));
+                Expect(key, null, isComputed: true);
                 break;
             case ("hashes", _):
                 redis.HashSet(_prefix, Name(key), $"{value}");
-                _computed.UnionWith(Enumerable.Range(0, Keys).Except(_written));
                 Expect(key, value);
                 break;
             case ("items", _) when _computed.Contains(key):

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
@@ -14,7 +15,9 @@ public sealed class SharedCaseTests(ClientServer server)
 {
     private static readonly Dictionary<string, string> Cases = Load();
 
-    private readonly List<Action> _checks = [];
+    private readonly ConcurrentQueue<Action> _checks = [];
+    private readonly TaskCompletionSource _allHaveMet = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private int _absentPieces;
 
     public static TheoryData<string> Names => [.. Cases.Keys];
 
@@ -30,11 +33,10 @@ public sealed class SharedCaseTests(ClientServer server)
         JsonArray runs = test["runs"]!.AsArray();
         int run = 0;
 
-        Exception? failure = await Record.ExceptionAsync(() => client.TransactAsync(async transaction =>
-        {
-            foreach (JsonNode? step in runs[run++]!.AsArray()) { await StepAsync(transaction, step!.AsObject()); }
-        }));
+        Exception? failure =
+            await Record.ExceptionAsync(() => client.TransactAsync(one => StepsAsync(one, runs[run++])));
 
+        if (failure is ConcurrentUseException && (bool?)test["mayRefuseConcurrentUse"] == true) { return; }
         Assert.Equal((string?)test["outcome"], failure switch
         {
             null => "committed",
@@ -43,6 +45,10 @@ public sealed class SharedCaseTests(ClientServer server)
             ArithmeticException => "thrown",
             RefusedException { Status: StatusCode.InvalidArgument } => "refused",
             OutcomeUnknownException => "unknown",
+            ConcurrentUseException => "concurrent-use",
+            NestedTransactionException => "nested",
+            InvalidOperationException when failure.Message.StartsWith("A write has no", StringComparison.Ordinal) =>
+                "misuse",
             _ => failure.ToString(),
         });
         Assert.Equal((runs.Count, false), (run, transport.LosesAnswer));
@@ -57,8 +63,13 @@ public sealed class SharedCaseTests(ClientServer server)
     private static Blob Bytes(JsonNode? json) =>
         json is JsonObject ? (Blob)Convert.FromBase64String((string)json["base64"]!) : (Blob)(string)json!;
 
-    private static Dictionary<string, DynamoDbValue> Item(JsonNode? json) => json!.AsObject()
+    private static Dictionary<string, DynamoDbValue> Item(JsonNode? json) => (json?.AsObject() ?? [])
         .ToDictionary(static one => one.Key, static one => DynamoDbValue.FromJson(one.Value!.ToJsonString()));
+
+    private async Task StepsAsync(QuorateTransaction transaction, JsonNode? steps)
+    {
+        foreach (JsonNode? step in steps!.AsArray()) { await StepAsync(transaction, step!.AsObject()); }
+    }
 
     private async Task StepAsync(QuorateTransaction transaction, JsonObject step)
     {
@@ -66,7 +77,13 @@ public sealed class SharedCaseTests(ClientServer server)
         if ((bool?)step["throws"] == true)
         {
             Exception? refusal = await Record.ExceptionAsync(() => CallAsync(transaction, call));
-            _checks.Add(() => Assert.True(refusal is InvalidOperationException or ArgumentException, $"{step}"));
+            _checks.Enqueue(() => Assert.True(refusal is InvalidOperationException or ArgumentException, $"{step}"));
+            return;
+        }
+
+        if ((bool?)step["catch"] == true)
+        {
+            await Record.ExceptionAsync(() => CallAsync(transaction, call));
             return;
         }
 
@@ -74,7 +91,7 @@ public sealed class SharedCaseTests(ClientServer server)
         if (step.TryGetPropertyValue("returns", out JsonNode? expected)
             || step.TryGetPropertyValue("result", out expected))
         {
-            _checks.Add(() => Assert.True(JsonNode.DeepEquals(expected, actual!()), $"{step} gave {actual!()}"));
+            _checks.Enqueue(() => Assert.True(JsonNode.DeepEquals(expected, actual!()), $"{step} gave {actual!()}"));
         }
     }
 
@@ -116,6 +133,28 @@ public sealed class SharedCaseTests(ClientServer server)
                         ? new() { Group = group, DeduplicationId = id, Mandatory = isMandatory }
                         : new() { Group = group, DeduplicationId = id });
                 return () => queues.Value;
+            case "etcd.add":
+                long stored = long.Parse($"{(await etcd.GetAsync(Text(1)))!.Value}", provider: null);
+                etcd.Put(Text(1), $"{stored + (long)call[2]!}");
+                break;
+            case "redis.add": redis.Set(Text(1), (await redis.GetInt64Async(Text(1)) ?? 0) + (long)call[2]!); break;
+            case "redis.delete": redis.Delete([.. call[1..].Select(Bytes)]); break;
+            case "together":
+                _absentPieces = call.Length - 1;
+                await Task.WhenAll(call[1..].Select(piece => StepsAsync(transaction, piece)));
+                break;
+            case "meet":
+                if (Interlocked.Decrement(ref _absentPieces) == 0) { _allHaveMet.SetResult(); }
+                await _allHaveMet.Task.WaitAsync(Eventually.Deadline);
+                break;
+            case "nested" or "independent":
+                await server.Client.TransactAsync(
+                    inner => StepsAsync(inner, call[1]), new() { Independent = Text(0) == "independent" });
+                break;
+            case "useResult": etcd.Put(Text(1), $"{redis.Increment(Text(1))}"); break;
+            case "dynamodb.putIf": tables.PutIf(Text(1), Item(call[2]), Item(call[3]), Text(4), Item(call[5])); break;
+            case "dynamodb.updateIf": tables.UpdateIf(Text(1), Item(call[2]), Text(3), Text(4), Item(call[5])); break;
+            case "dynamodb.deleteIf": tables.DeleteIf(Text(1), Item(call[2]), Text(3), Item(call[4])); break;
             case "etcd.put": etcd.Put(Bytes(call[1]), Bytes(call[2])); break;
             case "etcd.delete": etcd.Delete(Bytes(call[1])); break;
             case "etcd.require" when call[2] is null: etcd.Require(Compare.Missing(Bytes(call[1]))); break;

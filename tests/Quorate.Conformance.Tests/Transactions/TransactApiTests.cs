@@ -76,8 +76,10 @@ public sealed class TransactApiTests(ClientServer server)
                 (await transaction.DynamoDb("dynamodb").GetItemAsync("items", key))!;
             if (++runs == 1)
             {
-                await _client.TransactAsync(async other => other.DynamoDb("dynamodb")
-                    .UpdateItem("items", key, "SET added = :v", new() { [":v"] = new("theirs") }));
+                await _client.TransactAsync(
+                    async other => other.DynamoDb("dynamodb")
+                        .UpdateItem("items", key, "SET added = :v", new() { [":v"] = new("theirs") }),
+                    new() { Independent = true });
             }
 
             item["state"] = new("paid");
@@ -157,6 +159,41 @@ public sealed class TransactApiTests(ClientServer server)
             () => _client.TransactAsync(transaction => transaction.Etcd("redis").GetAsync(_key)));
         Assert.Equal("The keyspace 'redis' is not an etcd keyspace.", refusal.Message);
     }
+
+    [Fact]
+    public async Task A_large_value_and_a_JSON_document_can_be_read_and_changed()
+    {
+        string large = new('x', 2300 * 1024);
+        await _client.TransactAsync(async transaction =>
+        {
+            transaction.Redis("redis").Set(_key, large);
+            transaction.Redis("redis").Execute("JSON.SET", $"{_key}j", "$", "[1]");
+        });
+
+        PendingResult<RedisReply> length = await _client.TransactAsync(async transaction =>
+        {
+            RedisPart redis = transaction.Redis("redis");
+            redis.Set(_key, await redis.GetStringAsync(_key) + await redis.ReadAsync("JSON.GET", $"{_key}j"));
+            return redis.Execute("STRLEN", _key);
+        });
+
+        Assert.Equal(large.Length + 3, length.Value.AsInt64());
+    }
+
+    [Fact]
+    public async Task The_port_of_another_protocol_is_no_unknown_outcome() =>
+        await Task.WhenAll(server.OtherPorts.Select(static async port =>
+        {
+            using var client = new QuorateClient(new QuorateClientOptions
+            {
+                Endpoints = { port },
+                CallTimeout = Eventually.Deadline,
+                Rules = new() { WaitsForEndpoints = false },
+            });
+            UnavailableException failure = await Assert.ThrowsAsync<UnavailableException>(
+                () => client.TransactAsync(static async one => one.Redis("redis").Increment("n")));
+            Assert.Contains("--listen-client-urls", failure.Message, StringComparison.Ordinal);
+        }));
 
     [Fact]
     public async Task The_examples_of_the_manual_commit()
