@@ -17,6 +17,7 @@ public sealed class QuorateClient : IDisposable
 
     private readonly ITransport _transport;
     private readonly TokenKeeper _tokens;
+    private readonly TransactionOutcomes _outcomes;
 
     /// <summary>Creates a client.</summary>
     /// <exception cref="ArgumentException">The options are invalid. The message lists all problems.</exception>
@@ -43,6 +44,7 @@ public sealed class QuorateClient : IDisposable
         Calls = new CallPipeline(transport, _tokens, options, guard);
         Kv = new KvClient(Calls, options.CallTimeout);
         Leases = new LeaseClient(Calls);
+        _outcomes = new(Calls);
     }
 
     /// <summary>Reads and writes keys, and runs transactions.</summary>
@@ -156,6 +158,7 @@ public sealed class QuorateClient : IDisposable
     /// <exception cref="CallCanceledException">
     /// The token was canceled. Its <c>Outcome</c> is unknown if the commit had been sent.
     /// </exception>
+    /// <exception cref="AlreadyCommittedException">A transaction with the options' id has committed.</exception>
     /// <exception cref="ConcurrentUseException">Tasks of the callback could have lost a write.</exception>
     /// <exception cref="NestedTransactionException">It was started inside a callback, or has started one.</exception>
     [SuppressMessage("ApiDesign", "RS0026", Justification = Overloads)]
@@ -194,7 +197,8 @@ public sealed class QuorateClient : IDisposable
     public async Task TransactAsync(
         Func<QuorateTransaction, Task> body, TransactionOptions? options, CancellationToken cancellationToken = default)
     {
-        TransactionResult result = await Start(new(Calls), body, options, cancellationToken).ConfigureAwait(false);
+        TransactionResult result =
+            await Start(body, options, allowsAsyncVoid: false, cancellationToken).ConfigureAwait(false);
         if (result.Failure is { } failure) { throw failure; }
     }
 
@@ -215,7 +219,27 @@ public sealed class QuorateClient : IDisposable
     public Task<TransactionResult> RunTransactionAsync(
         Func<QuorateTransaction, Task> body, TransactionOptions? options,
         CancellationToken cancellationToken = default) =>
-        Start(new(Calls) { AllowsAsyncVoid = true }, body, options, cancellationToken);
+        Start(body, options, allowsAsyncVoid: true, cancellationToken);
+
+    /// <summary>Finds out whether a transaction across keyspaces with an unknown outcome has committed.</summary>
+    /// <remarks>
+    /// It works for 9 minutes. For a <see cref="TransactionOptions.Id"/>, any client of the same user can ask. An id
+    /// that a client has generated needs that client, which sends the request again and may so complete the commit.
+    /// </remarks>
+    /// <param name="id">The <see cref="OutcomeUnknownException.Id"/>.</param>
+    /// <param name="sentAt">
+    /// When the first transaction with this id began. Another client needs it for the answer false.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>True if it has committed. False if it has not, and never will.</returns>
+    /// <exception cref="OutcomeUnknownException">The outcome is still unknown.</exception>
+    public Task<bool> ResolveAsync(
+        string id, DateTimeOffset? sentAt = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(id);
+        UnicodeText.Check(id);
+        return _outcomes.ResolveAsync(id, sentAt, cancellationToken);
+    }
 
     /// <summary>
     /// Consumes a topic or a queue until it is canceled, and applies each message exactly once. The handler adds the
@@ -283,15 +307,6 @@ public sealed class QuorateClient : IDisposable
         _tokens.Dispose();
     }
 
-    private static Task<TransactionResult> Start(
-        TransactionRunner runner, Func<QuorateTransaction, Task> body, TransactionOptions? options,
-        CancellationToken cancellationToken)
-    {
-        ArgumentNullException.ThrowIfNull(body);
-        if (options is not { Independent: true }) { CallbackRun.ThrowIfNested(); }
-        return runner.RunAsync(body, cancellationToken);
-    }
-
     private static QuorateClientOptions OptionsOf(ReadOnlySpan<string> endpoints)
     {
         var options = new QuorateClientOptions();
@@ -315,5 +330,15 @@ public sealed class QuorateClient : IDisposable
         ArgumentNullException.ThrowIfNull(options);
         string problems = string.Join(' ', options.Problems());
         return problems.Length == 0 ? options : throw new ArgumentException(problems, nameof(options));
+    }
+
+    private Task<TransactionResult> Start(
+        Func<QuorateTransaction, Task> body, TransactionOptions? options, bool allowsAsyncVoid, CancellationToken stop)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        if (options is not { Independent: true }) { CallbackRun.ThrowIfNested(); }
+        TransactionRunner runner =
+            new(Calls) { Outcomes = _outcomes, Id = options?.Id, AllowsAsyncVoid = allowsAsyncVoid };
+        return runner.RunAsync(body, stop);
     }
 }

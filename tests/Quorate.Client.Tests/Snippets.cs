@@ -50,6 +50,17 @@ internal static class Snippets
         });
         Console.WriteLine($"New balance: {balance.Value}");
 
+        try
+        {
+            await client.TransactAsync(
+                async transaction => transaction.Redis("redis").Increment("balance:ann", -25),
+                new() { Id = "order-4711" });
+        }
+        catch (OutcomeUnknownException unknown)
+        {
+            Console.WriteLine(await client.ResolveAsync(unknown.Id!) ? "paid" : "not paid");
+        }
+
         CancellationToken stop = CancellationToken.None;
         await client.ConsumeAsync(
             MessageSource.Topic("kafka", "orders", group: "billing"), // Or MessageSource.Queue("amqp", "orders")

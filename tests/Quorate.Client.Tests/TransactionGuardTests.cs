@@ -262,6 +262,7 @@ public sealed class TransactionGuardTests : IDisposable
             stop.Token));
 
         Assert.Equal((requests, outcome), (_servers.All.Count, end.Outcome));
+        Assert.Equal(outcome == Outcome.Unknown, end.Id is not null);
     }
 
     [Fact]
@@ -317,6 +318,35 @@ public sealed class TransactionGuardTests : IDisposable
             },
             cancellationToken: stop.Token);
         Assert.Equal(2, requests);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_slow_handler_keeps_its_partitions_with_heartbeats(bool serverHasSessions)
+    {
+        using var stop = new CancellationTokenSource();
+        using QuorateClient client = Client(path => path != "/v1/messages/receive" ? Null
+            : !serverHasSessions && Requests()[^1]["sessionMs"] is not null ? "400 {}"
+            : Received);
+
+        await client.ConsumeAsync(
+            MessageSource.Topic("k", "t", "g"),
+            async (_, _) =>
+            {
+                await stop.CancelAsync();
+                _servers.Time.Advance(TimeSpan.FromSeconds(2));
+                await Eventually.TrueAsync(() => Task.FromResult(Heartbeats().Length == 1));
+            },
+            cancellationToken: stop.Token);
+
+        JsonNode beat = Assert.Single(Heartbeats());
+        Assert.Equal(("c", serverHasSessions ? 6000 : null), ((string?)beat["cursor"], (int?)beat["sessionMs"]));
+
+        JsonNode[] Requests() =>
+            [.. _servers.All.Select(static one => JsonNode.Parse(((BytesValue)one.Request).Value.Span)!)];
+
+        JsonNode[] Heartbeats() => Array.FindAll(Requests(), static one => (int?)one["waitMs"] == 0);
     }
 
     [Fact]

@@ -108,6 +108,76 @@ public sealed class TransactionTests : IDisposable
     }
 
     [Fact]
+    public async Task The_id_of_the_caller_covers_all_requests_and_follows_the_epoch()
+    {
+        using QuorateClient client = Client(
+            "422 {'error':{'code':'stale-epoch','message':'Old.','epoch':7}}", Error(503),
+            "422 {'error':{'code':'already-committed','message':'Done.'}}");
+
+        AlreadyCommittedException done = await Assert.ThrowsAsync<AlreadyCommittedException>(
+            () => client.TransactAsync(Put, new() { Id = "order" }));
+
+        Assert.Equal(("order", "order"), (done.Id, (string?)Request(2)["idempotencyKey"]));
+        Assert.Equal((null, 7), ((int?)Request(0)["epoch"], (int?)Request(2)["epoch"]));
+        Assert.NotEqual((string?)Request(0)["id"], (string?)Request(1)["id"]);
+        Assert.Throws<ArgumentException>(() => new TransactionOptions { Id = (string?)Request(0)["id"] });
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_call_with_an_id_that_writes_nothing_asks_for_an_earlier_commit(bool aborts)
+    {
+        using QuorateClient client = Client("200 {'committed':true}");
+
+        await Assert.ThrowsAsync<AlreadyCommittedException>(() => client.TransactAsync(
+            async transaction =>
+            {
+                if (aborts) { transaction.Abort("sold out"); }
+            },
+            new() { Id = "order" }));
+
+        Assert.Equal("""{"idempotencyKey":"order","ageMs":0}""", Request(0).ToJsonString());
+    }
+
+    [Theory]
+    [InlineData(Committed, 8, true)]
+    [InlineData(FirstFailed, 8, false)]
+    [InlineData("400 {}", 8, null)]
+    [InlineData(FirstFailed, 10, null)]
+    public async Task A_generated_id_is_resolved_by_its_own_request_while_the_cluster_knows_it(
+        string answer, int minutes, bool? expected)
+    {
+        using QuorateClient client = Client(Error(503), Error(400), answer);
+        string id = (await Assert.ThrowsAsync<OutcomeUnknownException>(() => client.TransactAsync(Put))).Id!;
+        using QuorateClient other = _servers.Client();
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => other.ResolveAsync(id, _servers.Time.GetUtcNow()));
+        _servers.Time.Advance(TimeSpan.FromMinutes(minutes));
+
+        if (expected is null) { await Assert.ThrowsAsync<OutcomeUnknownException>(() => client.ResolveAsync(id)); }
+        else { Assert.Equal(expected, await client.ResolveAsync(id)); }
+
+        Assert.Equal(minutes < 9 ? 3 : 2, _servers.All.Count);
+        Assert.Single(_servers.All.Select(static asked => asked.Request).Distinct());
+    }
+
+    [Fact]
+    public async Task The_age_of_an_id_counts_from_its_earliest_unresolved_call()
+    {
+        using QuorateClient client = Client(Error(503), Error(400), Error(503), Error(400), "200 {'committed':true}");
+        for (int call = 0; call < 2; call++)
+        {
+            OutcomeUnknownException unknown = await Assert.ThrowsAsync<OutcomeUnknownException>(
+                () => client.TransactAsync(Put, new() { Id = "order" }));
+            Assert.Equal("order", unknown.Id);
+            _servers.Time.Advance(TimeSpan.FromMinutes(1));
+        }
+
+        Assert.True(await client.ResolveAsync("order"));
+        Assert.Equal(2, (int)Request(4)["ageMs"]! / 60_000);
+    }
+
+    [Fact]
     public async Task Redis_and_Kafka_parts_have_the_documented_form()
     {
         using QuorateClient client = Client(

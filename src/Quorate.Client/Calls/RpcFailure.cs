@@ -1,3 +1,5 @@
+using System.Text.Json;
+
 namespace Quorate.Client.Calls;
 
 /// <summary>A call, or one attempt of it, failed: what the server said, or what became of it if the server said nothing. Users see a <see cref="QuorateException"/>.</summary>
@@ -12,8 +14,14 @@ internal sealed class RpcFailure(StatusCode status, string message, bool wasSent
     /// <summary>True if the endpoint broke the rules of HTTP/2, as the port of another protocol does.</summary>
     public bool IsOtherProtocol { get; init; }
 
+    /// <summary>The "error" of an answer in JSON. It is undefined for other failures.</summary>
+    public JsonElement Error { get; init; }
+
+    /// <summary>The "code" of the <see cref="Error"/>.</summary>
+    public string? Code => TextOf("code");
+
     /// <inheritdoc cref="RefusedException.Missing"/>
-    public string? Missing { get; init; }
+    public string? Missing => TextOf("missing");
 
     /// <summary>True if the server refused the call because of who made it.</summary>
     public bool IsDenied => FailureClassifier.ToException(this, mayHaveHappened: false) is AccessDeniedException;
@@ -23,4 +31,7 @@ internal sealed class RpcFailure(StatusCode status, string message, bool wasSent
 
     /// <summary>What it tells of the request.</summary>
     public FailureKind Kind { get; init; } = FailureClassifier.Of(status, message, wasSent);
+
+    private string? TextOf(string field) =>
+        TransactionRpc.Field(Error, field) is { ValueKind: JsonValueKind.String } text ? text.GetString() : null;
 }

@@ -1,10 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
-using System.Text;
 using System.Text.Json;
-using System.Text.Json.Nodes;
-using Google.Protobuf;
-using Google.Protobuf.WellKnownTypes;
 
 namespace Quorate.Client.Calls;
 
@@ -17,25 +13,20 @@ internal sealed class MessageConsumer(
     CallPipeline calls, MessageSource source, Func<IReadOnlyList<ConsumedMessage>, QuorateTransaction, Task> handler,
     ConsumerOptions options, BatchSize size, CancellationToken stop)
 {
-    private const int MaxReasonLength = 250;
     private const int MinDeliveryLimit = 10; // Restarts and outages also deliver a message again.
     private const int MaxVisibilitySeconds = 12 * 60 * 60;
     private const int MaxOperations = 128;
     private const int MinRecordsPerReceive = 100;
 
-    private static readonly TimeSpan Wait = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SlowHandler = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly string _id = Guid.NewGuid().ToString("N");
+    private readonly ConsumerSession _session = new(calls, source);
 
-    // The failures of each partition's next record. They must survive the heartbeats between its attempts.
+    // The failures of each partition's next record. They must survive an outage between its attempts.
     private readonly Dictionary<int, (long Offset, long Count)> _failures = [];
     private readonly HashSet<int> _begunPartitions = [];
     private Exception? _fault;
-    private string? _cursor;
     private TimeSpan _received;
     private long? _visibilitySeconds =
         options.VisibilityTimeout is { } time ? (long)Math.Ceiling(time.TotalSeconds) : null;
@@ -61,8 +52,6 @@ internal sealed class MessageConsumer(
         Receive,
     }
 
-    private bool IsHeartbeatDue => source.IsTopic && calls.Now - _received >= Heartbeat;
-
     public async Task RunAsync()
     {
         try
@@ -73,7 +62,7 @@ internal sealed class MessageConsumer(
                 stop.ThrowIfCancellationRequested();
                 try
                 {
-                    await ApplyAllAsync(await ReceiveAsync().ConfigureAwait(false)).ConfigureAwait(false);
+                    await ReceiveAsync().ConfigureAwait(false);
                     outages = 0;
                 }
                 catch (QuorateException e) when (IsOutage(e))
@@ -90,7 +79,7 @@ internal sealed class MessageConsumer(
         }
         finally
         {
-            await LeaveAsync().ConfigureAwait(false);
+            await _session.LeaveAsync().ConfigureAwait(false);
         }
     }
 
@@ -120,23 +109,17 @@ internal sealed class MessageConsumer(
         ? sender
         : default;
 
-    private async Task<ConsumedMessage[]> ReceiveAsync()
+    private async Task ReceiveAsync()
     {
-        JsonObject request = Identity();
-        request["max"] =
-            source.IsTopic ? Math.Max(size.Max, MinRecordsPerReceive) : _expectsRedelivery ? 1 : size.Current;
-        request["waitMs"] = (int)Wait.TotalMilliseconds;
-        if (_visibilitySeconds is { } seconds) { request["visibilitySeconds"] = seconds; }
-        JsonElement answer = await SendAsync("receive", request, calls.Options.CallTimeout + Wait, stop)
-            .ConfigureAwait(false);
-        (_cursor, _received) = (answer.GetProperty("cursor").GetString(), calls.Now);
-        return [.. answer.GetProperty("messages").EnumerateArray().Select(ConsumedMessage.Of)];
+        int max = source.IsTopic ? Math.Max(size.Max, MinRecordsPerReceive) : _expectsRedelivery ? 1 : size.Current;
+        ConsumedMessage[] messages = await _session.ReceiveAsync(max, _visibilitySeconds, stop).ConfigureAwait(false);
+        _received = calls.Now;
+        if (messages.Length == 0) { return; }
+        await _session.KeepPartitionsAsync(() => ApplyAllAsync(messages)).ConfigureAwait(false);
     }
 
     private async Task ApplyAllAsync(ConsumedMessage[] messages)
     {
-        if (messages.Length == 0) { return; }
-
         // Any message of an earlier batch may have caused a crash, although a topic counts it only for the first one.
         bool isSuspect = _expectsRedelivery = Array.Exists(messages, one => FailuresOf(one) > 0);
         _hasFoundCrasher &= isSuspect;
@@ -151,8 +134,9 @@ internal sealed class MessageConsumer(
         for (int next = 0; next < messages.Length;)
         {
             ConsumedMessage[] batch = messages[next..Math.Min(next + (isSuspect ? 1 : size.Current), messages.Length)];
+            _session.NoteProgress();
             Step step = await ApplyAsync(batch).ConfigureAwait(false);
-            if (step == Step.Receive || IsHeartbeatDue) { return; }
+            if (step == Step.Receive) { return; }
             if (step == Step.Done) { next += batch.Length; }
         }
     }
@@ -202,7 +186,6 @@ internal sealed class MessageConsumer(
                 }
 
                 await PauseAsync(failures).ConfigureAwait(false);
-                if (IsHeartbeatDue) { return Step.Receive; }
             }
             catch (QuorateException e) when (IsOutage(e) && e.Outcome == Outcome.NothingHappened && !source.IsTopic)
             {
@@ -334,37 +317,14 @@ internal sealed class MessageConsumer(
     private async Task<bool> RejectAsync(ConsumedMessage message, Exception failure)
     {
         string reason = failure is TransactionAbortedException abort ? abort.Reason : failure.Message;
-        var request = new JsonObject
-        {
-            ["keyspace"] = source.Keyspace,
-            ["receipt"] = message.Json.GetProperty("receipt").GetString(),
-
-            // The round trip replaces half a character at the cut.
-            ["reason"] = Encoding.UTF8.GetString(
-                Encoding.UTF8.GetBytes(reason[..Math.Min(reason.Length, MaxReasonLength)])),
-        };
-        JsonElement answer = await SendAsync("reject", request, calls.Options.CallTimeout, stop).ConfigureAwait(false);
-        if (!answer.TryGetProperty("deadLetters", out JsonElement name)) { return false; }
-        options.OnDeadLetter?.Invoke(message, name.ToString());
+        if (await _session.RejectAsync(message, reason, stop).ConfigureAwait(false) is not { } name) { return false; }
+        options.OnDeadLetter?.Invoke(message, name);
         if (++_consecutiveDeadLetters >= options.MaxConsecutiveDeadLetters)
         {
             throw new TooManyDeadLettersException(_consecutiveDeadLetters, reason, failure);
         }
 
         return true;
-    }
-
-    private async Task LeaveAsync()
-    {
-        if (!source.IsTopic) { return; }
-        try
-        {
-            await SendAsync("leave", Identity(), LeaveTimeout, CancellationToken.None).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is QuorateException or ObjectDisposedException)
-        {
-            // The group removes a silent consumer by itself.
-        }
     }
 
     // Without a listener there is still an activity, so that the trace reaches what the handler sends.
@@ -390,23 +350,4 @@ internal sealed class MessageConsumer(
         TimeSpan.FromSeconds(
             Math.Min(options.RetryDelay.TotalSeconds * Math.Pow(2, failures - 1), MaxPause.TotalSeconds)),
         calls.Options.Time, stop);
-
-    private JsonObject Identity()
-    {
-        JsonObject json = source.ToJson();
-        json["consumer"] = _id;
-        if (_cursor is not null) { json["cursor"] = _cursor; }
-        return json;
-    }
-
-    // All three routes may be repeated: a lost message is delivered again, and a receipt is valid only once.
-    private async Task<JsonElement> SendAsync(
-        string route, JsonObject request, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        BytesValue answer = await calls.CallAsync(
-            new Rpc<BytesValue, BytesValue>("v1", $"messages/{route}", BytesValue.Parser) { IsJson = true },
-            new() { Value = UnsafeByteOperations.UnsafeWrap(TransactionRunner.Encode(request)) },
-            Repeat.Freely, timeout, cancellationToken, calls.Options.AttemptTimeout + Wait).ConfigureAwait(false);
-        return JsonElement.Parse(answer.Value.Span, TransactionRpc.Limits);
-    }
 }

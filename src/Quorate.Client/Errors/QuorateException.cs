@@ -50,6 +50,12 @@ public sealed class OutcomeUnknownException : QuorateException
         : base(status, message, Outcome.Unknown, inner)
     {
     }
+
+    /// <summary>
+    /// For a transaction across keyspaces whose outcome is unknown, the id for
+    /// <see cref="QuorateClient.ResolveAsync"/>. It is null for other calls.
+    /// </summary>
+    public string? Id { get; internal init; }
 }
 
 /// <summary>The server rejected the request, and would also reject a retry.</summary>
@@ -110,4 +116,7 @@ public sealed class CallCanceledException : OperationCanceledException
 
     /// <summary>Whether the request may have taken effect.</summary>
     public Outcome Outcome { get; }
+
+    /// <inheritdoc cref="OutcomeUnknownException.Id"/>
+    public string? Id { get; internal init; }
 }

@@ -42,3 +42,14 @@ public sealed class ConditionFailedException : TransactionAbortedException
     /// <summary>The keyspace of the condition.</summary>
     public string Keyspace { get; }
 }
+
+/// <summary>A transaction with the same <see cref="TransactionOptions.Id"/> has already committed.</summary>
+public sealed class AlreadyCommittedException : QuorateException
+{
+    internal AlreadyCommittedException(string id)
+        : base(StatusCode.AlreadyExists, $"The transaction '{id}' has already committed.", Outcome.NothingHappened) =>
+        Id = id;
+
+    /// <summary>The caller's id.</summary>
+    public string Id { get; }
+}

@@ -30,7 +30,7 @@ internal static class TransactionRpc
     /// <summary>Classifies an HTTP response.</summary>
     /// <param name="status">The HTTP status.</param>
     /// <param name="body">The JSON.</param>
-    /// <param name="isTransaction">False for the routes of consumers, which share the statuses and errors.</param>
+    /// <param name="isTransaction">False for the other routes, which share the statuses and errors.</param>
     /// <exception cref="RpcFailure">It reports neither success nor a failed condition.</exception>
     public static BytesValue AnswerOf(int status, byte[] body, bool isTransaction = true)
     {
@@ -73,12 +73,12 @@ internal static class TransactionRpc
         else if (status == 404)
         {
             code = StatusCode.Unimplemented;
-            message = $"The endpoint does not serve {(isTransaction ? "transactions across keyspaces" : "consumers")}. "
+            string what = isTransaction ? "transactions across keyspaces" : "consumers or the outcomes of transactions";
+            message = $"The endpoint does not serve {what}. "
                 + "It is etcd, an older version of Quorate, or a port that serves only gRPC.";
         }
 
-        string? missing = Field(error, "missing") is { ValueKind: JsonValueKind.String } what ? what.GetString() : null;
-        throw new RpcFailure(code, message, wasSent: true) { Kind = kind, Missing = missing };
+        throw new RpcFailure(code, message, wasSent: true) { Kind = kind, Error = error };
     }
 
     /// <summary>A field of an object; undefined if there is no such field or no object.</summary>

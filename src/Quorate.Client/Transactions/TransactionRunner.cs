@@ -8,11 +8,20 @@ using Origin = Quorate.Client.TransactionPart.Origin;
 namespace Quorate.Client.Calls;
 
 /// <summary>
-/// Sends the requests of a <see cref="QuorateTransaction"/>, and repeats it while its reads are outdated.
+/// Sends the requests of one call's <see cref="QuorateTransaction"/>, and repeats it while its reads are outdated.
 /// </summary>
 internal sealed class TransactionRunner(CallPipeline calls)
 {
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    private JsonElement _epoch;
+    private bool _hasWritten;
+
+    /// <summary>Gets each unknown outcome. A consumer needs none, because it receives again.</summary>
+    public TransactionOutcomes? Outcomes { get; init; }
+
+    /// <summary>The caller's id. It needs <see cref="Outcomes"/>.</summary>
+    public string? Id { get; init; }
 
     /// <summary>Gets the error if a callback returns before it has done its work, which may show only later.</summary>
     public Action<InvalidOperationException>? OnUnfinished { get; init; }
@@ -32,7 +41,72 @@ internal sealed class TransactionRunner(CallPipeline calls)
     }
 
     /// <summary>Runs the callback until its transaction has an outcome.</summary>
-    public async Task<TransactionResult> RunAsync(
+    public async Task<TransactionResult> RunAsync(Func<QuorateTransaction, Task> body, CancellationToken stop)
+    {
+        // An earlier commit with the caller's id may be the reason why this call has written nothing.
+        TransactionResult result;
+        try
+        {
+            result = await RepeatAsync(body, stop).ConfigureAwait(false);
+        }
+        catch (Exception e) when (Id is not null && MayFollowFromReads(e) && !stop.IsCancellationRequested)
+        {
+            await Outcomes!.ThrowIfCommittedAsync(Id, stop).ConfigureAwait(false);
+            throw;
+        }
+
+        if (Id is not null && !_hasWritten) { await Outcomes!.ThrowIfCommittedAsync(Id, stop).ConfigureAwait(false); }
+        return result;
+    }
+
+    /// <summary>Runs one operation that only reads, and returns its result.</summary>
+    public async Task<JsonElement> ReadAsync(JsonObject part, CancellationToken stop)
+    {
+        JsonElement answer = await QueryAsync(new() { ["parts"] = new JsonArray(part) }, stop).ConfigureAwait(false);
+        return answer.TryGetProperty("parts", out JsonElement parts)
+            ? parts[0].GetProperty("results")[0]
+            : throw new UnavailableException(
+                StatusCode.ResourceExhausted, "The server omitted the result of a read, because it was too large.");
+    }
+
+    /// <summary>Encodes the body of a request.</summary>
+    internal static ReadOnlyMemory<byte> Encode(JsonObject request)
+    {
+        var body = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(body, Options)) { request.WriteTo(writer); }
+        return body.WrittenMemory;
+    }
+
+    private static void ThrowIfCanceled(CancellationToken stop)
+    {
+        if (stop.IsCancellationRequested) { throw new CallCanceledException(Outcome.NothingHappened, stop); }
+    }
+
+    // Reads come from different moments, so a callback may fail on a state that never existed.
+    private static bool MayFollowFromReads(Exception failure) => failure
+        is not (QuorateException or NestedTransactionException) or TransactionAbortedException
+        or RefusedException { Status: StatusCode.InvalidArgument, Outcome: Outcome.NothingHappened };
+
+    private static TransactionResult Committed(TransactionPart[] parts, JsonElement answer, int runs)
+    {
+        var tokens = new List<string>();
+        bool isComplete = true;
+        for (int i = 0; i < parts.Length; i++)
+        {
+            JsonElement part = answer.TryGetProperty("parts", out JsonElement all) ? all[i] : default;
+            parts[i].Complete(TransactionRpc.Field(part, "results"));
+            if (TransactionRpc.Field(part, "session") is { ValueKind: JsonValueKind.String } token)
+            {
+                tokens.Add(token.GetString()!);
+            }
+            else if (parts[i] is EtcdPart) { isComplete = false; }
+        }
+
+        if (!isComplete) { tokens.Add("*"); }
+        return new(committed: true, runs, tokens.Count == 0 ? "0" : string.Join(',', tokens));
+    }
+
+    private async Task<TransactionResult> RepeatAsync(
         Func<QuorateTransaction, Task> body, CancellationToken cancellationToken)
     {
         Backoff backoff = default;
@@ -81,54 +155,6 @@ internal sealed class TransactionRunner(CallPipeline calls)
         }
     }
 
-    /// <summary>Runs one operation that only reads, and returns its result.</summary>
-    public async Task<JsonElement> ReadAsync(JsonObject part, CancellationToken stop)
-    {
-        JsonElement answer =
-            await SendAsync(new() { ["parts"] = new JsonArray(part) }, onlyReads: true, stop).ConfigureAwait(false);
-        return answer.TryGetProperty("parts", out JsonElement parts)
-            ? parts[0].GetProperty("results")[0]
-            : throw new UnavailableException(
-                StatusCode.ResourceExhausted, "The server omitted the result of a read, because it was too large.");
-    }
-
-    /// <summary>Encodes the body of a request.</summary>
-    internal static ReadOnlyMemory<byte> Encode(JsonObject request)
-    {
-        var body = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(body, Options)) { request.WriteTo(writer); }
-        return body.WrittenMemory;
-    }
-
-    private static void ThrowIfCanceled(CancellationToken stop)
-    {
-        if (stop.IsCancellationRequested) { throw new CallCanceledException(Outcome.NothingHappened, stop); }
-    }
-
-    // Reads come from different moments, so a callback may fail on a state that never existed.
-    private static bool MayFollowFromReads(Exception failure) => failure
-        is not (QuorateException or NestedTransactionException) or TransactionAbortedException
-        or RefusedException { Status: StatusCode.InvalidArgument, Outcome: Outcome.NothingHappened };
-
-    private static TransactionResult Committed(TransactionPart[] parts, JsonElement answer, int runs)
-    {
-        var tokens = new List<string>();
-        bool isComplete = true;
-        for (int i = 0; i < parts.Length; i++)
-        {
-            JsonElement part = answer.TryGetProperty("parts", out JsonElement all) ? all[i] : default;
-            parts[i].Complete(TransactionRpc.Field(part, "results"));
-            if (TransactionRpc.Field(part, "session") is { ValueKind: JsonValueKind.String } token)
-            {
-                tokens.Add(token.GetString()!);
-            }
-            else if (parts[i] is EtcdPart) { isComplete = false; }
-        }
-
-        if (!isComplete) { tokens.Add("*"); }
-        return new(committed: true, runs, tokens.Count == 0 ? "0" : string.Join(',', tokens));
-    }
-
     // Returns null if a read is outdated.
     private async Task<TransactionResult?> CommitAsync(QuorateTransaction transaction, int runs)
     {
@@ -138,14 +164,15 @@ internal sealed class TransactionRunner(CallPipeline calls)
         int operations = parts.Sum(static part => part.OperationCount);
         foreach (TransactionPart part in parts) { await part.PrepareAsync(operations).ConfigureAwait(false); }
 
-        // The server keeps a failed condition under the id too, so each run needs a new one.
-        var request = new JsonObject
+        var request = new JsonObject { ["parts"] = new JsonArray([.. parts.Select(static part => part.ToJson())]) };
+        JsonElement answer = await (operations == 0
+            ? QueryAsync(request, transaction.Stop)
+            : WriteAsync(request, transaction.Stop)).ConfigureAwait(false);
+        if (!answer.TryGetProperty("failed", out JsonElement failed))
         {
-            ["id"] = operations == 0 ? null : Guid.NewGuid().ToString(),
-            ["parts"] = new JsonArray([.. parts.Select(static part => part.ToJson())]),
-        };
-        JsonElement answer = await SendAsync(request, operations == 0, transaction.Stop).ConfigureAwait(false);
-        if (!answer.TryGetProperty("failed", out JsonElement failed)) { return Committed(parts, answer, runs); }
+            _hasWritten = operations > 0;
+            return Committed(parts, answer, runs);
+        }
 
         Origin[] origins = [.. failed.EnumerateArray().Select(one => PartOf(one).OriginOf(one))];
         if (origins.Contains(Origin.Message)) { return new(committed: false, runs, sessionToken: "*"); }
@@ -162,23 +189,58 @@ internal sealed class TransactionRunner(CallPipeline calls)
         TransactionPart[] parts = transaction.Abandon();
         if (parts.Length == 0) { return true; }
         var request = new JsonObject { ["parts"] = new JsonArray([.. parts.Select(static one => one.ReadsToJson())]) };
-        JsonElement answer = await SendAsync(request, onlyReads: true, transaction.Stop).ConfigureAwait(false);
+        JsonElement answer = await QueryAsync(request, transaction.Stop).ConfigureAwait(false);
         return !answer.TryGetProperty("failed", out _);
     }
 
-    private async Task<JsonElement> SendAsync(JsonObject request, bool onlyReads, CancellationToken stop)
+    private async Task<JsonElement> QueryAsync(JsonObject request, CancellationToken stop)
     {
         CallEnd<BytesValue> end = await TransactionRpc
-            .SendAsync(calls, Encode(request), onlyReads, calls.Options.CallTimeout, stop).ConfigureAwait(false);
-        if (end.Answer is { } answer) { return JsonElement.Parse(answer.Value.Span, TransactionRpc.Limits); }
+            .SendAsync(calls, Encode(request), onlyReads: true, calls.Options.CallTimeout, stop).ConfigureAwait(false);
+        return end.Answer is { } answer
+            ? JsonElement.Parse(answer.Value.Span, TransactionRpc.Limits)
+            : throw FailureClassifier.ToException(end.Failure!, mayHaveHappened: false);
+    }
 
-        // A refusal says nothing about an earlier attempt, which may still commit.
-        RpcFailure failure = end.Failure!;
-        throw end.MayHaveHappened
-            ? new OutcomeUnknownException(
-                failure.Status,
-                $"The transaction may have committed, or may still commit. Last error: {failure.Message}",
-                failure)
-            : FailureClassifier.ToException(failure, mayHaveHappened: false);
+    private async Task<JsonElement> WriteAsync(JsonObject request, CancellationToken stop)
+    {
+        if (Id is not null) { request["idempotencyKey"] = Id; }
+        for (TimeSpan began = calls.Now; ;)
+        {
+            // The server keeps a failed condition under the request's id too, so each request needs a new one.
+            string requestId = TransactionOutcomes.NewId();
+            request["id"] = requestId;
+            if (_epoch.ValueKind != JsonValueKind.Undefined) { request["epoch"] = JsonValue.Create(_epoch); }
+            (string id, ReadOnlyMemory<byte> body) = (Id ?? requestId, Encode(request));
+            CallEnd<BytesValue> end;
+            try
+            {
+                end = await TransactionRpc.SendAsync(calls, body, onlyReads: false, calls.Options.CallTimeout, stop)
+                    .ConfigureAwait(false);
+            }
+            catch (CallCanceledException e) when (e.Outcome == Outcome.Unknown)
+            {
+                Outcomes?.Remember(id, began, body);
+                throw new CallCanceledException(Outcome.Unknown, stop) { Id = id };
+            }
+
+            if (end.Answer is { } answer) { return JsonElement.Parse(answer.Value.Span, TransactionRpc.Limits); }
+            RpcFailure failure = end.Failure!;
+            if (failure.Code == "already-committed") { throw new AlreadyCommittedException(id); }
+            if (failure.Code == "stale-epoch")
+            {
+                // Somebody has asked for the outcome, and no request of the earlier epoch can commit any more.
+                _epoch = TransactionRpc.Field(failure.Error, "epoch");
+                if (calls.Now - began < calls.Options.CallTimeout) { continue; }
+                throw new UnavailableException(StatusCode.Aborted, failure.Message, failure);
+            }
+
+            // Another refusal says nothing about an earlier attempt, which may still commit.
+            if (!end.MayHaveHappened) { throw FailureClassifier.ToException(failure, mayHaveHappened: false); }
+            Outcomes?.Remember(id, began, body);
+            string message = $"The transaction '{id}' may have committed, or may still commit. Pass this id to "
+                + $"ResolveAsync. Last error: {failure.Message}";
+            throw new OutcomeUnknownException(failure.Status, message, failure) { Id = id };
+        }
     }
 }

@@ -161,6 +161,23 @@ public sealed class TransactApiTests(ClientServer server)
     }
 
     [Fact]
+    public async Task An_id_commits_once_and_any_client_can_resolve_it()
+    {
+        var options = new TransactionOptions { Id = $"order-{_key}" };
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => _client.ResolveAsync(options.Id));
+        Assert.False(await _client.ResolveAsync(options.Id, DateTimeOffset.UtcNow));
+
+        await _client.TransactAsync(async one => one.Redis("redis").Increment(_key), options);
+
+        Assert.True(await _client.ResolveAsync(options.Id));
+        await Assert.ThrowsAsync<AlreadyCommittedException>(
+            () => _client.TransactAsync(async one => one.Redis("redis").Increment(_key, 5), options));
+        await Assert.ThrowsAsync<AlreadyCommittedException>(
+            () => _client.TransactAsync(async one => one.Abort("sold out"), options));
+        Assert.Equal(1, await _client.TransactAsync(one => one.Redis("redis").GetInt64Async(_key)));
+    }
+
+    [Fact]
     public async Task A_large_value_and_a_JSON_document_can_be_read_and_changed()
     {
         string large = new('x', 2300 * 1024);
