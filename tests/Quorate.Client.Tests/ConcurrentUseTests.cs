@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using Google.Protobuf.WellKnownTypes;
 using Quorate.Client.Calls;
@@ -107,7 +108,13 @@ public sealed class ConcurrentUseTests : IDisposable
             {
                 long value = await ReadAsync(transaction, from);
                 hasRead[piece].SetResult();
-                await hasRead[1 - piece].Task;
+
+                // The other task must not wake this one itself, because that would order the two.
+                await Task.Run(async () =>
+                {
+                    await hasRead[1 - piece].Task;
+                    await Task.Yield();
+                });
                 transaction.Redis("r").Set(to, value + 1);
             }
         }));
@@ -152,7 +159,7 @@ public sealed class ConcurrentUseTests : IDisposable
     }
 
     [Fact]
-    public async Task Methods_that_run_one_after_the_other_are_never_refused()
+    public async Task Methods_that_run_one_after_the_other_are_not_refused()
     {
         for (int seed = 0; seed < Seeds / 4; seed++)
         {
@@ -164,7 +171,7 @@ public sealed class ConcurrentUseTests : IDisposable
                 await Task.WhenAll(ReadAsync(transaction, "a"), ReadAsync(transaction, "a"));
                 foreach (Step[] piece in pieces)
                 {
-                    await RunAsync(transaction, piece);
+                    await new SlowMethod(start => RunAsync(transaction, piece, start));
                     if (random.Next(3) == 0) { await transaction.Redis("r").GetAsync(Keys[random.Next(3)]); }
                     if (random.Next(3) == 0) { transaction.Redis("r").Set(Keys[random.Next(3)], 1); }
                 }
@@ -195,8 +202,9 @@ public sealed class ConcurrentUseTests : IDisposable
         (await transaction.Redis("r").GetInt64Async(key))!.Value;
 
     // Each write and the result depend on all that the piece has read.
-    private static async Task<long> RunAsync(QuorateTransaction transaction, Step[] piece)
+    private static async Task<long> RunAsync(QuorateTransaction transaction, Step[] piece, Task? start = null)
     {
+        await (start ?? Task.CompletedTask);
         long sum = 0;
         foreach ((Verb verb, string key, int amount) in piece)
         {
@@ -239,6 +247,26 @@ public sealed class ConcurrentUseTests : IDisposable
         (string name, string key) = ((string)command[0]!, (string)command[1]!);
         return name == "GET" ? _stored[key] : _stored[key] =
             long.Parse((string)command[2]!, CultureInfo.InvariantCulture) + (name == "SET" ? 0 : _stored[key]);
+    }
+
+    /// <summary>A method that runs only once it is awaited, so that it cannot win a race against its caller.</summary>
+    private sealed class SlowMethod(Func<Task, Task> method) : INotifyCompletion
+    {
+        private Task? _running;
+
+        public bool IsCompleted => _running is { IsCompleted: true };
+
+        public SlowMethod GetAwaiter() => this;
+
+        public void GetResult() => _running!.GetAwaiter().GetResult();
+
+        public void OnCompleted(Action continuation)
+        {
+            var awaited = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _running = method(awaited.Task);
+            _running.GetAwaiter().OnCompleted(continuation);
+            awaited.SetResult();
+        }
     }
 
     private sealed record Step(Verb Verb, string Key, int Amount);
