@@ -84,6 +84,8 @@ internal sealed record KeyspaceSettings(
 /// <param name="Keyspaces">The keyspaces to back up.</param>
 internal sealed record ClusterContents(ulong Cluster, ImmutableArray<KeyspaceSettings> Keyspaces)
 {
+    private const string Restoring = "it was being restored.";
+
     /// <summary>Sentences that the operator must read before relying on the backup.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
 
@@ -91,7 +93,10 @@ internal sealed record ClusterContents(ulong Cluster, ImmutableArray<KeyspaceSet
     public byte[]? SeedSteps { get; init; }
 
     /// <summary>The note about a keyspace that a restore has not finished.</summary>
-    public static string RestoringNote(string name) => LeftOutNote(name, "it was being restored.");
+    public static string RestoringNote(string name) => LeftOutNote(name, Restoring);
+
+    /// <summary>True for a <see cref="RestoringNote"/>.</summary>
+    public static bool IsRestoringNote(string note) => note.EndsWith(Restoring, StringComparison.Ordinal);
 
     /// <summary>The note about a keyspace that was left out. Restores look for these words in stored backups.</summary>
     public static string LeftOutNote(string name, string reason) =>

@@ -112,6 +112,25 @@ public sealed class FullDiskTests : IDisposable
         await third.ExpectManyAsync("disk/", 1, 60);
     }
 
+    [Fact]
+    public async Task A_member_with_a_nearly_full_disk_is_refused_as_a_leader()
+    {
+        using var cluster = new ClusterProcesses(
+            3, "start", Directory.CreateTempSubdirectory("quorate-conformance-").FullName,
+            "--wal-segment-bytes", "65536");
+        Mount();
+        Directory.CreateSymbolicLink(
+            cluster.DataDirectoryOf(2), Directory.CreateDirectory(Path.Combine(_mount, "n2")).FullName);
+        cluster.StartAll();
+        await cluster.FindLeaderAsync();
+        Fill(leaveBytes: 2 * 1024 * 1024);
+        cluster.Servers[2].WaitForLog("disk-nearly-full", 0);
+        await Eventually.TrueAsync(
+            () => Tool.Quorate("member", "move-leader", cluster.Servers[2].Name, "--endpoints", cluster.Endpoints)
+                .Error.Contains("is nearly full", StringComparison.Ordinal),
+            "a refusal");
+    }
+
     // Another program takes every inode of a real file system.
     [Fact]
     public async Task A_disk_without_inodes_is_a_full_disk()

@@ -131,6 +131,14 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
             return RpcErrors.CannotMove(objection);
         }
 
+        if (await safety.LocalAsync().ConfigureAwait(false) is { } known
+            && known.Placement.Nodes.Any(member => member.Node == to && member.Load is { RefusesWrites: true }))
+        {
+            return RpcErrors.CannotMove(
+                $"the disk of {known.NameOf(to)} is nearly full or does not respond, so writes would stop; choose "
+                + "another member");
+        }
+
         // A transfer to the leader itself pins it.
         return await _node.HandOverAsync(_shard, to).ConfigureAwait(false)
             ? RpcResult.Of(new MoveLeaderResponse())

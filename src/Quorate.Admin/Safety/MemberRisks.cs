@@ -5,6 +5,7 @@ using Quorate.Node;
 using Quorate.Node.Files;
 using Quorate.Node.Health;
 using Quorate.Node.Tls;
+using Quorate.Replication;
 using Quorate.Rpc;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
@@ -29,7 +30,7 @@ internal static class MemberRisks
         if (self is RpcServerOptions server)
         {
             all = all.Concat(server.Certificates.SelectMany(side => OfCertificates(side, node.Time.GetUtcNow())))
-                .Concat(OfMachine(node));
+                .Concat(OfMachine(node)).Concat(OfRestores(node));
         }
 
         return all.Distinct().OrderByDescending(static risk => risk.Level).Take(MaxListed);
@@ -75,6 +76,26 @@ internal static class MemberRisks
         {
             IsOfKeyspace = true,
         };
+
+    // A member cannot tell a running restore from an interrupted one.
+    private static IEnumerable<MemberRisk> OfRestores(INodeClient node) =>
+        from name in node.Keyspaces.Restoring.Select(static keyspace => keyspace.Name)
+            .Concat(IsDefaultRestoring(node) ? [KeyspaceRules.DefaultName] : [])
+        select new MemberRisk(
+            SafetyLevel.Warning,
+            $"{name} refuses clients and is in no new backup, because its restore is unfinished; if that was "
+            + "interrupted, repeat: quorate restore")
+        {
+            IsOfKeyspace = true,
+        };
+
+    private static bool IsDefaultRestoring(INodeClient node)
+    {
+        ValueTask<ReadResult> read = node.ReadAsync(ShardId.First, ReadLevel.Local); // A local read does not wait.
+        using IReadView? view = read.IsCompletedSuccessfully ? read.Result.View : null;
+        try { return view is not null && RestoreState.Read(view) is { IsFilling: true }; }
+        catch (IOException) { return false; } // Other checks report a disk that cannot be read.
+    }
 
     private static IEnumerable<MemberRisk> OfMachine(INodeClient node)
     {

@@ -36,6 +36,7 @@ internal sealed class StoppedChunkSource(IFileSystem files, IChunkLayout layout)
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    private bool TryRead(ExternalChunk chunk) =>
+    /// <summary>True if the member has an intact copy of a chunk.</summary>
+    public bool TryRead(ExternalChunk chunk) =>
         layout.TryRead(files, ChunkDirectory.Of(chunk.Volume), chunk, _buffer.AsSpan(0, chunk.Length));
 }

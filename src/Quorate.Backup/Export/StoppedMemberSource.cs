@@ -120,11 +120,12 @@ internal sealed class StoppedMemberSource : IBackupSource
                 continue;
             }
 
-            if (!HasChunks(keyspace, stop))
+            if (!SkipsDamage && !HasChunks(keyspace, stop))
             {
                 notes.Add(
                     $"Keyspace {keyspace.Name} is missing: the member has no whole, intact copy of some of its chunks. "
-                    + "Export another member, or run 'quorate recover' and then 'quorate backup --all'.");
+                    + "Export another member, or run 'quorate recover' and then 'quorate backup --all'. If no member "
+                    + $"has them, {DumpSalvage.Advice("backup export")}.");
                 continue;
             }
 
@@ -224,7 +225,9 @@ internal sealed class StoppedMemberSource : IBackupSource
             if (part.Shard != ShardId.First) { header = header.Named(keyspace.Name); }
             KvRefusal refusal = view is null ? KvRefusal.None : kind.Dumps.Describe(view, ref header);
             Invariant.Holds(refusal == KvRefusal.None, $"a full dump was refused: {refusal}");
-            DumpSalvage? salvage = view is not null && SkipsDamage ? DumpSalvage.Of(view, header, kind.Dumps) : null;
+            DumpSalvage? salvage = view is null || !SkipsDamage ? null : DumpSalvage.Of(
+                view, header, kind.Dumps,
+                kind.Dumps.Chunks is { } layout ? new StoppedChunkSource(_files, layout).TryRead : null);
             using DumpWriter writer = view is null ? new(header) : new(view, header, kind, salvage);
             for (; writer.MoveNext(frame); frame.Clear()) { await to.WriteAsync(frame.WrittenMemory, stop); }
             skipped.AddRange(salvage?.ListLosses() ?? []);
@@ -261,8 +264,7 @@ internal sealed class StoppedMemberSource : IBackupSource
         if (_catalog.Find(keyspace.Machine)?.Dumps is not { Chunks: { } layout } content) { return true; }
         using IReadView view = _node.OpenView(keyspace.Shard);
         var header = new DumpHeader(_owner.Cluster.Value, 0, 1, 1, Program: "");
-        DumpSalvage? salvage = SkipsDamage ? DumpSalvage.Of(view, header, content) : null;
-        using var records = new DumpedRecords(view, header, content, lower: default, upper: default, salvage);
+        using var records = new DumpedRecords(view, header, content, lower: default, upper: default, salvage: null);
         return new StoppedChunkSource(_files, layout).HasAll(records, stop);
     }
 

@@ -83,6 +83,13 @@ internal sealed class RpcBackupSource(
             .. list.Keyspaces.Where(
                 one => only.Length == 0 || one.Name == KeyspaceRules.DefaultName || only.Contains(one.Name)),
         ];
+        if (chosen.All(static one => one.Restoring))
+        {
+            throw new CliException(
+                ExitCode.Precondition,
+                "A restore of the cluster is unfinished. Wait for it, or repeat it. No backup was written.");
+        }
+
         return new(
             list.Header.ClusterId,
             [

@@ -135,7 +135,11 @@ internal sealed class ScheduleRunner(
         }
 
         if (state.Obsolete.IsEmpty) { return true; }
-        (ImmutableArray<string> gone, string problem) = await PruneAsync(location, state.Obsolete, proof: id, stop);
+
+        // The backup that an unfinished restore reads may be the only one with its keyspace.
+        (ImmutableArray<string> gone, string problem) = manifest.Notes.Any(ClusterContents.IsRestoringNote)
+            ? ([], "A restore is unfinished, so this backup lacks its keyspace, and no older backup was deleted.")
+            : await PruneAsync(location, state.Obsolete, proof: id, stop);
         await ReportAsync(new ScheduleStep.Pruned(id, gone, problem), stop);
         return true;
     }

@@ -192,7 +192,8 @@ internal sealed class ClusterBackup
                 {
                     throw new BackupInterruptedException(
                         $"The chunks of keyspace {keyspace.Name} could not be read in {MaxAttempts} attempts: "
-                        + e.Message, e)
+                        + $"{e.Message.TrimEnd('.')}. If a single member has lost them, stop it. Then "
+                        + $"{DumpSalvage.Advice("backup export")}.", e)
                     {
                         IsFinal = true,
                     };

@@ -71,6 +71,9 @@ public readonly record struct SentCopy(ShardId Shard, NodeId To, long Bytes, lon
 /// <param name="Shards">What it holds, but for the cluster's own group.</param>
 public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, ImmutableArray<HeldShard> Shards)
 {
+    /// <summary>True if its disk is nearly full or has stalled.</summary>
+    public bool RefusesWrites => Pressure >= PlacementPlan.Refuses;
+
     private const int LeastBytes = 3; // Of one shard.
     private const int LeastCopyBytes = 12;
     private const ulong MaxVolumeSize = 1UL << 48; // The sum of all volumes cannot overflow.

@@ -22,14 +22,27 @@ public sealed class DumpSalvage
     public static string Advice(string command) => $"'quorate {command} --skip-damaged' saves all other data";
 
     /// <summary>Reads all rows of a full dump once.</summary>
-    public static DumpSalvage Of(IReadView view, DumpHeader header, DumpContent content)
+    /// <param name="view">The shard.</param>
+    /// <param name="header">The dump's header.</param>
+    /// <param name="content">The kind's rows.</param>
+    /// <param name="isIntact">Checks the chunks that rows refer to. Default: null, they are not checked.</param>
+    public static DumpSalvage Of(
+        IReadView view, DumpHeader header, DumpContent content, Func<ExternalChunk, bool>? isIntact = null)
     {
         var salvage = new DumpSalvage(view, content);
         using IDumpRecords rows = content.Records(salvage._view, header);
         while (rows.MoveNext())
         {
-            try { _ = rows.Value; }
-            catch (CorruptFileException) { salvage.NoteRow(rows.Key.ToArray()); }
+            bool isLost;
+            try
+            {
+                ReadOnlySpan<byte> value = rows.Value;
+                isLost = isIntact is not null && content.Chunks is { } layout && layout.MayHaveChunks(rows.Key)
+                    && !layout.ChunksOf(rows.Key, value).All(isIntact);
+            }
+            catch (CorruptFileException) { isLost = true; }
+
+            if (isLost) { salvage.NoteRow(rows.Key.ToArray()); }
         }
 
         return salvage;

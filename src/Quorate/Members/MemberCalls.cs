@@ -95,8 +95,8 @@ internal static class MemberCalls
                     throw new CliException(
                         ExitCode.Precondition,
                         "The member is running and holds volumes, so it may have the last replica of data. Nothing was "
-                        + "changed. To replace it without a spare member, stop it first. "
-                        + await AdviceAsync(client, id, name, stop),
+                        + $"changed. {await AdviceAsync(client, id, name, stop)}\nIf at least two other members run, "
+                        + "you can also replace it without a spare member: stop it first.",
                         e);
                 }
             }

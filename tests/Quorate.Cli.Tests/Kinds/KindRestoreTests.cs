@@ -215,6 +215,8 @@ public sealed class KindRestoreTests
             Assert.Contains("is being restored", (await cluster.TryRunAsync(command)).Output, StringComparison.Ordinal);
         }
 
+        await Eventually.HoldsAsync(async () =>
+            Assert.Matches("default refuses clients", (await cluster.TryRunAsync("cluster status")).Output));
         await cluster.RunAsync("health", $"restore {place}");
         Assert.Contains("old", await cluster.RunAsync("kv get k"), StringComparison.Ordinal);
         await Task.WhenAll(Kinds.Zip(ledgers, async (kind, ledger) =>

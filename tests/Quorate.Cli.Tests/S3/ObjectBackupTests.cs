@@ -116,6 +116,36 @@ public sealed class ObjectBackupTests
     }
 
     [Fact]
+    public async Task An_export_skips_and_names_only_the_objects_of_a_damaged_chunk()
+    {
+        await using var cluster = new KindCluster([Kind], "a");
+        await cluster.CreateAsync();
+        using KindConnection client = await ConnectAsync(cluster, "a");
+        await PutAsync(client, "kept", 100_000);
+        await PutAsync(client, "lost", 300_000);
+        await client.SucceedAsync("PUT /list/lost-too", null, ("x-amz-copy-source", "/list/lost"));
+        await cluster.StopAsync("a");
+        string damaged = Directory.GetFiles(cluster.PathOf("a"), "*", SearchOption.AllDirectories)
+            .Where(static file => file.Contains("/chunks/", StringComparison.Ordinal))
+            .MaxBy(static file => new FileInfo(file).Length)!;
+        byte[] bytes = await File.ReadAllBytesAsync(damaged, Stop);
+        bytes[bytes.Length / 2] ^= 1;
+        await File.WriteAllBytesAsync(damaged, bytes, Stop);
+
+        string place = cluster.PathOf("rescue");
+        await ExpectAsync(
+            ExitCode.Integrity, "object \"list/lost\", object \"list/lost-too\"",
+            $"backup export {cluster.PathOf("a")} --skip-damaged --to {place}");
+        await using var restored = new KindCluster([Kind], "r");
+        await restored.CreateAsync();
+        await restored.RunAsync($"restore {place}");
+        _objects.Remove("lost");
+        await CheckAsync(restored, "r");
+        using KindConnection reader = restored.Connect(Kind, "r");
+        Assert.Equal(["kept"], (await reader.SucceedAsync("GET /list")).All("Key"));
+    }
+
+    [Fact]
     public async Task A_schedule_copies_new_chunks_and_frees_those_of_deleted_backups()
     {
         string place = "";
@@ -139,6 +169,20 @@ public sealed class ObjectBackupTests
         await cluster.RunAsync("backup schedule set --to s3://backups --every 24h --keep-daily 7");
         await cluster.RunAsync("keyspace delete s3 --yes", $"restore {place} --keyspace s3 --as-of 2999-01-01T00:00Z");
         await CheckAsync(cluster, "a");
+
+        // An unfinished restore shows in the verdict, and keeps the only backup that has its keyspace.
+        string whole = Assert.Single(Directory.GetDirectories(place, "2*"));
+        await cluster.RunAsync("backup schedule set --to s3://backups --every 24h --keep 1");
+        await cluster.RunAsync("keyspace delete s3 --yes");
+        using RpcClient admin = cluster.Admin("a");
+        await admin.CallAsync(Rpcs.RestoreBegin, new() { Name = "s3", Kind = "s3", Id = 2 }, Eventually.Deadline);
+        await cluster.TryRunAsync("backup schedule run");
+        await Eventually.HoldsAsync(async () =>
+        {
+            Assert.Matches("no older backup was deleted", (await cluster.TryRunAsync("backup schedule show")).Output);
+            Assert.Matches("s3 refuses clients", (await cluster.TryRunAsync("cluster status")).Output);
+        });
+        Assert.True(Directory.Exists(whole));
     }
 
     [Fact]

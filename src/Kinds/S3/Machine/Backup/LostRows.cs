@@ -13,15 +13,23 @@ internal static class LostRows
     public static LostRow? Describe(IStoreReader store, byte[] row)
     {
         if (IndexRows.KindOf(row) is RowKind.Current or RowKind.Version) { return new(TitleOf(store, row)); }
-        if (IndexRows.KindOf(row) != RowKind.Inline) { return null; }
+        if (IndexRows.KindOf(row) is not (RowKind.Inline or RowKind.Body)) { return null; }
         ushort slot = IndexRows.SlotIn(row);
-        List<ContentRef> lost = [ContentRef.Numbered(ContentKind.Inline, slot, NumberIn(row))];
+        List<ContentRef> lost =
+        [
+            IndexRows.KindOf(row) == RowKind.Body
+                ? new(ContentKind.Chunks, IndexRows.BodyIn(row))
+                : ContentRef.Numbered(ContentKind.Inline, slot, NumberIn(row)),
+        ];
         List<byte[]> parts =
             Find(store, slot, RowKind.Part, value => Fields.Whole(value, Part.Read).Content == lost[0]);
         lost.AddRange(parts.Select(part => ContentRef.Numbered(ContentKind.Parts, slot, NumberIn(part))));
         byte[][] versions =
             [.. Find(store, slot, RowKind.Current, IsLost), .. Find(store, slot, RowKind.Version, IsLost)];
-        return new(versions is [var first, ..] ? TitleOf(store, first) : "a part of an unfinished upload")
+
+        // Copies of an object share its content.
+        string titles = string.Join(", ", versions.Select(version => TitleOf(store, version)));
+        return new(titles.Length > 0 ? titles : "a part of an unfinished upload")
         {
             Dependents = [.. parts, .. versions],
         };
