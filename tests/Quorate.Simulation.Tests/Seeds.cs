@@ -82,7 +82,7 @@ internal static class Seeds
         ("upgrades", 87000010), // A draft and a shard without the choice of events both published an event.
         ("upgrades", 87000028), // The check expected one order of messages below level 26.
         ("upgrades", 87000034), // The check expected one order of messages below level 26.
-        ("upgrades", 87000046), // A draft and a shard without the choice of events both published an event.
+        ("upgrades", 87000046), // A member's new source of messages repeated one before the subscribers were cut off.
         ("slots", 87000084), // The first entries after a suspension had the time from before it.
         ("queues", 87000197), // A consumer whose suspension had ended displaced its active successor.
         ("standby", 100201008), // A promoted member never created the replica for whose half it had waited.

@@ -231,6 +231,10 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
             HashSet<NodeId> reachable = _reachable;
             _sources = away.ToDictionary(static shard => shard, SourceOf);
             ILookup<NodeId, ShardId> shards = away.ToLookup(shard => _sources[shard]);
+
+            // A new source may lag, and repeat messages long before the last member has answered or timed out.
+            bool hasChanged = before is not null && _sources.Except(before).Any();
+            if (hasChanged) { keyspace.DisconnectSubscribers(); }
             var answers = await keyspace.Members.AskAllAsync(member =>
             {
                 var request = new ByteWriter();
@@ -239,7 +243,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
                 return new(keyspace, QueryCode.Subscribe, request.WrittenMemory);
             }).ConfigureAwait(false);
             _reachable = [.. answers.Select(static answer => answer.Member)];
-            if (before is not null && _sources.Except(before).Any()) { keyspace.DisconnectSubscribers(); }
+            if (hasChanged) { keyspace.DisconnectSubscribers(); } // The old source has sent until now.
             if (_reachable.SetEquals(reachable)) { return; }
         }
     }
