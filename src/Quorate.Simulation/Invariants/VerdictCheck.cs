@@ -54,7 +54,9 @@ internal sealed class VerdictCheck
         KeepLastingFaults();
         if (Running.FirstOrDefault(static node => node.IsDamaged) is { } damaged) { Corrupt(damaged); }
         long until = _cluster.Now + _random.Between(0, _random.Chance(1, 2) ? 6_000_000 : 600_000);
-        _cluster.RunUntil(c => c.Now >= until, TimeSpan.FromSeconds(7));
+
+        // Without a running member, no event may be left that advances the clock.
+        _cluster.RunUntil(c => c.Now >= until || Running is [], TimeSpan.FromSeconds(7));
         if (Running is [_, ..] running && Ask(running[_random.Below(running.Length)]) is var (facts, verdict))
         {
             DemandKnownDamage(facts, verdict);
