@@ -32,6 +32,7 @@ public sealed partial class DeployTests
         Tool.Quorate("kv", "put", "a", "1", "--endpoints", cluster.Servers[0].Endpoint.ToString()).Succeeded();
         string broker = $"127.0.0.1:{ports[0]}";
         Kcat("a\nb\n", "-P", "-t", "orders");
+        Kcat("c\n", "-P", "-t", "orders.dead-letters");
         Kcat(null, "-G", "billing", "-X", "auto.offset.reset=earliest", "-c", "1", "orders");
         using var http = new HttpClient();
         string page = "";
