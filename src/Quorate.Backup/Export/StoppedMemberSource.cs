@@ -122,6 +122,14 @@ internal sealed class StoppedMemberSource : IBackupSource
 
             if (!SkipsDamage && !HasChunks(keyspace, stop))
             {
+                if (keyspace.Volumes.All(volume => _node.Find(volume.Shard) is { IsOnlyVoter: true }))
+                {
+                    throw new CliException(
+                        ExitCode.Integrity,
+                        $"Nothing was exported: chunks of keyspace {keyspace.Name} are damaged or missing, and no "
+                        + $"other member has them. {DumpSalvage.Advice("backup export")}.");
+                }
+
                 notes.Add(
                     $"Keyspace {keyspace.Name} is missing: the member has no whole, intact copy of some of its chunks. "
                     + "Export another member, or run 'quorate recover' and then 'quorate backup --all'. If no member "

@@ -112,7 +112,7 @@ public sealed class ObjectBackupTests
         await restored.StartAsync(["r"]);
         await CheckAsync(restored, "r");
         File.Delete(Directory.GetFiles(Path.Combine(cluster.PathOf("a"), ChunkDirectory.Of(volume)))[0]);
-        await ExpectAsync(ExitCode.Ok, "Keyspace s3 is missing", $"backup export {cluster.PathOf("a")} --to {place}");
+        await ExpectAsync(ExitCode.Integrity, "--skip-damaged", $"backup export {cluster.PathOf("a")} --to {place}");
     }
 
     [Fact]
