@@ -45,6 +45,7 @@ public sealed class RecoverTests : IAsyncDisposable
         });
         await RunAsync("a", $"recover --confirm {code}", ExitCode.Usage);
         await RunAsync("a", "recover --confirm 00000000 --user root:pw", ExitCode.Precondition);
+        await RunAsync("a", $"recover --confirm {code} --allow-partial --user root:pw", ExitCode.Usage);
         foreach (string change in (string[])["drain", "replace"])
         {
             string refusal = await RunAsync("a", $"member {change} b --user root:pw", ExitCode.Precondition);

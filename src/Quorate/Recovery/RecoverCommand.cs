@@ -218,6 +218,15 @@ internal sealed class RecoverCommand
             return !isDryRun && safety.Findings is [{ Level: "critical" }, ..] ? ExitCode.Unhealthy : ExitCode.Ok;
         }
 
+        // An interrupted takeover may have made its survivors full members already.
+        if (parsed.GetValue(_allowPartial) && plan.Plan is { IsTakeover: false, IsBegun: false, Gap: "" })
+        {
+            throw new CliException(
+                ExitCode.Usage,
+                "--allow-partial applies only when standby members take over, but full members survive. Nothing was "
+                + "changed. For shards without a surviving replica, use --start-empty.");
+        }
+
         await running.RequireAllInAsync(plan.Plan, stop);
         plan.Write(text);
         string gap = TerminalText.Clean(plan.Plan.Gap);
