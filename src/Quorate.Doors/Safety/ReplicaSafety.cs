@@ -37,6 +37,7 @@ internal static class ReplicaSafety
             int tolerance = hasQuorum ? FaultTolerance.OfQuorum(group.Voters.Length, current.Length) : 0;
             draft.Limit(tolerance, current);
             draft.LimitByLinks(tolerance, current);
+            LimitByMove(facts, group, draft);
             if (!hasQuorum) { Add(SafetyLevel.Critical, "there is no quorum for #", isHealing: false, []); }
         }
 
@@ -102,6 +103,15 @@ internal static class ReplicaSafety
     public static bool IsUnborn(SafetyFacts facts, ShardId shard) =>
         facts.Placement.Keyspaces.Find(shard) is { } keyspace
         && (keyspace.IsRestoring || keyspace.RoleOf(shard).IsPlanned);
+
+    // A move can finish at any moment, even onto a member that has just failed. So a smaller target counts already.
+    private static void LimitByMove(SafetyFacts facts, PlacedGroup group, VerdictDraft draft)
+    {
+        NodeId[] target =
+            [.. group.Shard.Wanted.Where(static one => one.Part == ReplicaPart.Voter).Select(static one => one.Node)];
+        if (target.Length == 0 || target.Length >= group.Voters.Length) { return; }
+        draft.Limit(FaultTolerance.OfQuorum(target.Length, target.Length), target.Where(one => Works(facts, one)));
+    }
 
     // Once the removal of a voter has begun, an election needs a quorum of the voters that stay too.
     private static bool IsStuckInChange(SafetyFacts facts, PlacedGroup group)

@@ -43,7 +43,7 @@ internal static class PlacementTables
                 StandbyAdvice.Unreachable(status).Length, "standby member is unreachable",
                 "standby members are unreachable"),
         ];
-        if (news.Length == 0 && status.Safety is { IsSafe: false }) { news = ["redundancy is incomplete"]; }
+        if (news.Length == 0 && status.Safety is { IsSafe: false }) { news = ["not safe, for the reasons below"]; }
         if (status.HoldReason.Length > 0) { news = ["unavailable until a takeover is ruled out", .. news]; }
         output.WriteLine(
             $"{status.Groups} {(status.Groups == 1 ? "shard" : "shards")}: "

@@ -226,6 +226,21 @@ public sealed class SafetyModelTests
     }
 
     // Member 1 is leaving the default keyspace, whose replicas have lost their leader.
+    [Fact]
+    public void A_shard_that_shrinks_has_the_tolerance_of_its_remaining_replicas()
+    {
+        SafetyFacts facts = Cluster();
+        ShardPlacements shard = Shard(1, 1, 1, 2, 3);
+        shard = shard with
+        {
+            Wanted = [shard.Wanted[0], .. shard.Wanted.Skip(1).Select(one => one with { Part = ReplicaPart.None })],
+        };
+        PlacementReport shrinking = facts.Placement with { Table = facts.Placement.Table.With(shard) };
+
+        Assert.Equal(1, SafetyModel.Judge(facts).Tolerance);
+        Assert.Equal(0, SafetyModel.Judge(facts with { Placement = shrinking }).Tolerance);
+    }
+
     private static SafetyFacts WhileFirstLeaves()
     {
         ReplicaFacts leaderless = Current with { HasLeader = false };
