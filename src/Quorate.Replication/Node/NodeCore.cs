@@ -317,7 +317,12 @@ public sealed partial class NodeCore : IDisposable
         if (Reconciler.HasNews) { Control(Reconciler.Look); }
         if (_follower.HasNews) { Control(_follower.Look); }
         ControlTurns.Advance();
-        foreach ((ShardId shard, string damage) in _damageAtOpening) { SystemLoop.ReportDamage(shard, damage); }
+        foreach ((ShardId shard, string damage) in _damageAtOpening)
+        {
+            SystemLoop.ReportDamage(shard, damage);
+            Report(shard, "replica-set-aside", "reason=\"its files were damaged when the member started\"");
+        }
+
         _damageAtOpening.Clear();
     }
 

@@ -44,6 +44,10 @@ internal sealed class VerdictCheck
             ? options with { ClusterGroup = true, PlacesCopies = true }
             : options;
 
+    /// <summary>Gives a map to a quarter of the runs of a scenario that changes the members.</summary>
+    public static SimOptions SometimesWithMap(ulong seed, SimOptions options) =>
+        seed >= FirstSeed && seed % 4 == 0 ? options with { ClusterGroup = true, PlacesCopies = true } : options;
+
     /// <summary>Begins to watch a cluster; null if the run has no verdict.</summary>
     public static VerdictCheck? Of(SimCluster cluster) =>
         cluster is { Seed: >= FirstSeed, Options.PlacesCopies: true } ? new(cluster) : null;

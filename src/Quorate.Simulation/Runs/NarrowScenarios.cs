@@ -79,7 +79,7 @@ internal static partial class NarrowScenarios
     /// <summary>Members that come, go and change their part, while leaders do the same.</summary>
     public static SimPlan Members(ulong seed) => Plan(
         seed, 0x3E3B,
-        static _ => new() { Spares = 2, LogRetainBytes = 4_000, FlushEntries = 50 },
+        _ => VerdictCheck.SometimesWithMap(seed, new() { Spares = 2, LogRetainBytes = 4_000, FlushEntries = 50 }),
         static random =>
         [
             new MembershipChanges { Interval = Millis(500) },
@@ -93,7 +93,8 @@ internal static partial class NarrowScenarios
     /// <summary>An operator who changes the members over the etcd API, while nodes die and answers get lost.</summary>
     public static SimPlan Operators(ulong seed) => Plan(
         seed, 0x09E2A,
-        _ => new() { Spares = 5, LogRetainBytes = 4_000, FlushEntries = 50, ClusterGroup = seed % 2 == 0 },
+        _ => VerdictCheck.SometimesWithMap(
+            seed, new() { Spares = 5, LogRetainBytes = 4_000, FlushEntries = 50, ClusterGroup = seed % 2 == 0 }),
         static random =>
         [
             new MemberRequests { Interval = Millis(400) },

@@ -38,11 +38,20 @@ public sealed class PlatformSeedTests
     [Theory]
     [InlineData("isolation")]
     [InlineData("damage")]
+    [InlineData("members")]
+    [InlineData("operators")]
     [InlineData("planner")]
     [InlineData("quorum-loss")]
     [Trait("Category", "Long")]
     public void The_safety_verdict_holds(string scenario) =>
         Sweep.Run(scenario, [VerdictCheck.FirstSeed, VerdictCheck.FirstSeed + 2]);
+
+    [Theory]
+    [InlineData("standby", 1_512_002_043)] // A shard was moving from three voters to one.
+    [InlineData("damage", 1_513_003_008)] // A member set its corrupt files aside as it started.
+    [Trait("Category", "Long")]
+    public void The_safety_verdict_holds_where_it_once_failed(string scenario, ulong seed) =>
+        Sweep.Run(scenario, [seed]);
 
     // This is the scenario of a hundred nodes with thirty, which take seconds and not a minute.
     [Fact]
