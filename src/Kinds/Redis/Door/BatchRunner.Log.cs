@@ -78,7 +78,7 @@ internal sealed partial class BatchRunner
 
     private void MarkIfClientLeft(ByteWriter command)
     {
-        if (!session.HasLeft || _keyspace.Node.Level < FeatureLevel.FifthRelease) { return; }
+        if (!session.GivesUpPop || _keyspace.Node.Level < FeatureLevel.FifthRelease) { return; }
         CommandBatch.MarkClientLeft(command);
     }
 

@@ -312,6 +312,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
     private void RefuseAll(string error, int replies)
     {
+        session.NoteOmitted();
         bool isQueued = false;
         for (int left = replies; left > 0; left--)
         {

@@ -108,11 +108,12 @@ internal sealed class RedisSession
     public long? ReceivedAt { get; set; }
 
     /// <summary>
-    /// True if nothing may be popped for the client, because it has closed. A client that only stops sending looks the
-    /// same, so commands that run at once are exempt.
+    /// True if the client has closed during a blocking pop, which must then take nothing. A client that only stops
+    /// sending looks the same, so a pop that runs at once is exempt.
     /// </summary>
-    public bool HasLeft => Output.Client.Input is { IsAbandoned: true } || (Gone.IsCancellationRequested
-        && (WasDelayed || Keyspace.Scheduler.CoarseMilliseconds - ReceivedAt > HalfCloseMilliseconds));
+    public bool GivesUpPop => _blocking.IsPopping && (Output.Client.Input is { IsAbandoned: true }
+        || (Gone.IsCancellationRequested
+            && (WasDelayed || Keyspace.Scheduler.CoarseMilliseconds - ReceivedAt > HalfCloseMilliseconds)));
 
     /// <summary>Ends a wait for memory. A client that has only stopped sending still gets its replies.</summary>
     public CancellationToken Stops { get; init; }
@@ -341,6 +342,15 @@ internal sealed class RedisSession
         if (!_isChangingUsers) { Kill(); }
     }
 
+    /// <summary>
+    /// Notes that the cluster could not run a command. A client that has closed would never learn that, so none of its
+    /// later commands may run.
+    /// </summary>
+    public void NoteOmitted()
+    {
+        if (Gone.IsCancellationRequested) { IsClosing = true; }
+    }
+
     /// <inheritdoc cref="SessionHandover.TryLeave"/>
     public bool TryLeave() => Handover.TryLeave();
 
@@ -441,7 +451,6 @@ internal sealed class RedisSession
         string? error = Protocol == 2 && IsSubscribed && !spec.HasAny(CommandTraits.AllowedWhileSubscribed)
             ? $"ERR Can't execute '{spec.Name}': " +
                 "only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
-            : spec.IsPoll && !Transaction.IsOpen && HasLeft ? CommandBatch.LeftError
             : Access.Objection(spec, words) ?? (AuditedCommands.IsRefused(this, spec) ? AuditedCommands.Refusal : null);
         if (error is null) { return false; }
         _reply.Error(error);
@@ -582,6 +591,7 @@ internal sealed class RedisSession
         }
         else { Audit.Abandon(); }
 
+        if (Runner.Refusal is not null) { NoteOmitted(); }
         Runner.Forget();
         if (!isDone) { return; }
         Keyspace.Access.Log.Take(this);

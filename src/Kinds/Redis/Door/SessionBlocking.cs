@@ -25,6 +25,9 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
     /// <summary>True while the client waits in a queue of this member.</summary>
     public bool IsWaiting { get; private set; }
 
+    /// <summary>True while the session runs a blocking command that takes what it finds.</summary>
+    public bool IsPopping { get; private set; }
+
     /// <summary>Runs the commands before this one, then this one, and sends its reply.</summary>
     public async ValueTask RunAsync(CommandSpec spec, Arguments words)
     {
@@ -45,9 +48,10 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             words = resolved;
         }
 
+        IsPopping = spec.IsPoll && time is not null; // Each early return below ends the session.
         for (bool isFirst = true; ; isFirst = false)
         {
-            if (spec.IsPoll && session.HasLeft)
+            if (session.GivesUpPop)
             {
                 _bytes.Clear();
                 reply.Error(CommandBatch.LeftError);
@@ -112,6 +116,8 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             if (waiter.Reason is not null || (!isCalled && Left() <= 0)) { break; }
         }
 
+        if (session.GivesUpPop && _bytes.Written.StartsWith("-"u8)) { session.IsClosing = true; }
+        IsPopping = false;
         BatchStatistics.NoteCommand(session, spec, words, microseconds, _bytes.Written);
         session.Send();
         waiter.Dispose(); // The next client in the queue must not wait for this one to read.

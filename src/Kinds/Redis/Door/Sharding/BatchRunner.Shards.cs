@@ -80,7 +80,7 @@ internal sealed partial class BatchRunner
         if (!PipelinedTransaction.Begins(words))
         {
             if (hasCrossed) { _keyspace.Scripts.NoteCrossed(words); }
-            return await CrossSlot.RunAsync(words, reply).ConfigureAwait(false) ? 1 : 0;
+            return await CrossSlot.RunAsync(words, reply).ConfigureAwait(false) && !session.IsClosing ? 1 : 0;
         }
 
         var queued = new CommandBatch();

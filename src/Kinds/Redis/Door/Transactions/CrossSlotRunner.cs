@@ -57,6 +57,7 @@ internal sealed class CrossSlotRunner(RedisSession session)
         {
             bool isUndone = isScript && result.Status is TransactionStatus.Invalid or TransactionStatus.LacksMemory;
             reply.Error(isUndone ? $"{result.Error}; nothing of it has happened" : result.Error);
+            if (!result.IsAtLimit) { session.NoteOmitted(); }
         }
         else if (isScript) { _keyspace.Scripts.NoteDraft(spec, words, slot); }
 
@@ -75,7 +76,11 @@ internal sealed class CrossSlotRunner(RedisSession session)
         if (result.IsWatchBroken) { reply.NullArray(); }
         else if (result.Status == TransactionStatus.Unknown) { session.Runner.Fail(RequestOutcome.Unknown, 0); }
         else if (result.IsAtLimit) { reply.Error($"EXECABORT Transaction discarded because of: {result.Error}"); }
-        else if (result.Status != TransactionStatus.Done) { reply.Error(result.Error); }
+        else if (result.Status != TransactionStatus.Done)
+        {
+            reply.Error(result.Error);
+            session.NoteOmitted();
+        }
     }
 
     // A transaction or a single command gets more memory until it fits. Returns the slot that the commands have used.
@@ -101,7 +106,7 @@ internal sealed class CrossSlotRunner(RedisSession session)
             await memory.TakeAsync(allowance).ConfigureAwait(false);
             var job = new CrossSlotJob(draft, allowance)
             {
-                IsAbandoned = () => draft.MayHaveTakenJob && session.HasLeft,
+                IsAbandoned = () => draft.MayHaveTakenJob && session.GivesUpPop,
                 Sent = MayForward && draft.ScriptCalls is null ? commands : null,
             };
             CommitResult result = await _keyspace.CrossSlotQueue.RunAsync(job).ConfigureAwait(false);
