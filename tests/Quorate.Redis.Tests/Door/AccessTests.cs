@@ -22,6 +22,21 @@ public sealed class AccessTests
     }
 
     [Fact]
+    public async Task A_client_that_the_log_has_admitted_stays_logged_in_if_a_password_overtakes_its_reply()
+    {
+        var client = new RespClient(_first);
+        await client.Session.TakeAsync(RespClient.Words("SET a 1"));
+        Assert.True(client.Session.TryBeginBatch());
+        client.Session.Runner.Accept(await client.Session.Runner.ProposeFirstAsync());
+        await new RespClient(_first).Do("CONFIG SET requirepass secret");
+        await _first.RefreshAsync();
+        Assert.Null(client.Session.User);
+
+        Assert.Equal("+OK", await client.DoTogether());
+        Assert.Equal("$1 1", await client.Do("GET a"));
+    }
+
+    [Fact]
     public async Task A_password_is_asked_for_at_every_node_once_it_was_set()
     {
         var before = new RespClient(_second);

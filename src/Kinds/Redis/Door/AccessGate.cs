@@ -27,7 +27,7 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
     public void Admit(RedisSession session)
     {
         bool isLocked = keyspace.Node.Keyspaces.IsLocked; // The default user may not have been read yet.
-        lock (_gate) { session.Access.User = _default.IsOpen && !isLocked ? _default : null; }
+        lock (_gate) { session.Access.Assigned = _default.IsOpen && !isLocked ? _default : null; }
     }
 
     /// <summary>Lets a client in who has shown a password. False: the users have changed meanwhile, so it is to be looked at again.</summary>
@@ -36,7 +36,7 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
         lock (_gate)
         {
             if (user.Version < _default.Version) { return false; }
-            session.Access.User = user;
+            session.Access.Assigned = user;
             return true;
         }
     }
@@ -56,7 +56,7 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
             var users = new Dictionary<string, AccessUser?>(StringComparer.Ordinal) { [AccessUser.Default] = _default };
             foreach (RedisSession session in keyspace.Sessions.Values)
             {
-                if (session.User is not { } old || old.Version >= version) { continue; }
+                if (session.Access.Assigned is not { } old || old.Version >= version) { continue; }
                 if (!users.TryGetValue(old.Name, out AccessUser? user)) { users[old.Name] = user = find(old.Name); }
                 user = user?.ForSession(old.Made);
                 if (user is null)
@@ -66,7 +66,7 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
                 }
 
                 if (LosesFeed(session, old, user)) { ended.Add(session); }
-                session.Access.User = session.Access.IsNew && !user.IsOpen ? null : user;
+                session.Access.Assigned = user;
             }
         }
 

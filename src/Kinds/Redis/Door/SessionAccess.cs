@@ -19,7 +19,13 @@ internal sealed class SessionAccess(RedisSession session)
     private volatile bool _isNew = true;
 
     /// <summary>The client's user; null if the client must authenticate first.</summary>
-    public AccessUser? User
+    /// <remarks>
+    /// A newcomer loses its user when a password is set, and regains it if the log has admitted it before that.
+    /// </remarks>
+    public AccessUser? User => _user is { } user && (user.IsOpen || !_isNew) ? user : null;
+
+    /// <summary>The user that <see cref="AccessGate"/> has given to the client, even if a newcomer has lost it.</summary>
+    public AccessUser? Assigned
     {
         get => _user;
         set => _user = value;
@@ -32,7 +38,7 @@ internal sealed class SessionAccess(RedisSession session)
     public bool IsNew => _isNew;
 
     /// <summary>The user that batches name. A client without a user must not pass for the default user.</summary>
-    public AccessUser Caller => _user ?? AccessUser.Nobody;
+    public AccessUser Caller => User ?? AccessUser.Nobody;
 
     /// <summary>True if the client's scripts run as drafts, so that it cannot delay any write.</summary>
     public bool DraftsScripts =>
@@ -50,7 +56,7 @@ internal sealed class SessionAccess(RedisSession session)
     public void Confirm() => _isNew = false;
 
     /// <summary>True if the client may listen to a channel or a pattern.</summary>
-    public bool MayHear(ChannelKind kind, string name) => _user is { } user &&
+    public bool MayHear(ChannelKind kind, string name) => User is { } user &&
         (user.IsUnlimited || user.MayHear(Encoding.Latin1.GetBytes(name), isPattern: kind == ChannelKind.Pattern));
 
     /// <summary>Authenticates the client. If that fails, the error is written.</summary>
@@ -167,7 +173,7 @@ internal sealed class SessionAccess(RedisSession session)
     /// <summary>Returns null if a command may go on to where it is run or queued.</summary>
     public string? Objection(CommandSpec spec, Arguments words)
     {
-        AccessUser? user = _user;
+        AccessUser? user = User;
         if (user is { IsUnlimited: true }) { return null; }
         if (user is null) { return (spec.Flags & CommandFlags.NoAuth) != 0 ? null : "NOAUTH Authentication required."; }
         bool isQueued = session.Transaction.IsOpen;
