@@ -1,4 +1,3 @@
-using Quorate.Core;
 using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
@@ -7,7 +6,7 @@ using Xunit;
 
 namespace Quorate.Redis.Tests.Door;
 
-/// <summary>The last commands of a client that has closed. The key "b" is in the first shard, "a" in the last.</summary>
+/// <summary>The last commands of a closed client. The key "b" is in the first shard, and "a" in the last.</summary>
 public sealed class ClosedClientTests
 {
     private readonly SpreadNode _node = new(2);

@@ -197,6 +197,40 @@ public sealed class DeliveryTests
         RespClient Connect() => new(new(new SpreadNode(2), new(), "cache", RedisKind.Machine.Id) { Memory = memory });
     }
 
+    [Theory]
+    [InlineData("MSET a 1 b 1")]
+    [InlineData("FLUSHALL")]
+    public async Task A_write_across_shards_is_answered_only_after_it_has_invalidated_its_client(string write)
+    {
+        var client = new RespClient(_door);
+        await client.DoTogether("MSET a 0 b 0", "HELLO 3", "CLIENT TRACKING on", "GET a", "GET b");
+        var settles = new TaskCompletionSource();
+        (FakeNode first, FakeNode last) = (_node[0], _node[1]);
+        first.BeforeProposal = last.BeforeProposal = command =>
+        {
+            if (TransactionCommand.Decode(command.Span) is not TransactionCommand.Settle) { return; }
+            first.Gate = last.Gate = settles.Task;
+        };
+        Task<string> replies = client.Do(write);
+        await Eventually.TrueAsync(() => first.Waiting + last.Waiting > 0);
+        Assert.False(replies.IsCompleted);
+        settles.SetResult();
+        Assert.Equal(write == "FLUSHALL" ? 1 : 2, Regex.Count(await replies, "invalidate"));
+    }
+
+    [Theory]
+    [InlineData("SET a 1", ">2 $10 invalidate *1 $1 a")]
+    [InlineData("FLUSHALL", DropAll)]
+    public async Task A_write_to_a_remote_shard_invalidates_its_client_with_the_reply(string write, string message)
+    {
+        var cluster = new DoorCluster();
+        cluster.Members[2].LacksSecondShard = true;
+        RespClient client = cluster.Connect(2);
+        await client.DoTogether("HELLO 3", "CLIENT TRACKING on BCAST");
+        cluster.Pass(seconds: 2);
+        Assert.StartsWith($"+OK {message}", await client.Do(write), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_prefix_covers_a_remote_shard_and_a_gap_drops_the_cache()
     {

@@ -24,7 +24,7 @@ internal sealed class SessionAccess(RedisSession session)
     /// </remarks>
     public AccessUser? User => _user is { } user && (user.IsOpen || !_isNew) ? user : null;
 
-    /// <summary>The user that <see cref="AccessGate"/> has given to the client, even if a newcomer has lost it.</summary>
+    /// <summary>The user that <see cref="AccessGate"/> has assigned, even if a newcomer has lost it.</summary>
     public AccessUser? Assigned
     {
         get => _user;

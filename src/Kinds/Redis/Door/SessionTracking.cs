@@ -169,6 +169,7 @@ internal sealed class SessionTracking(RedisSession session)
                 foreach (int place in places) { mine.Add(Encoding.Latin1.GetString(words[place])); }
             }
 
+            if (mode is { IsBroadcast: true, IsNoLoop: false }) { InvalidateRemoteWrites(mode, words); }
             isFirst = false;
         });
         mode.Caching = null;
@@ -177,6 +178,28 @@ internal sealed class SessionTracking(RedisSession session)
         ForgetAway(_scriptKeys);
         if (keys.Count > 0) { _keyspace.Tracking.Remember(session, keys); }
         if (_scriptKeys.Count > 0) { _scriptKeys.RemoveAll(key => !_keyspace.Tracking.Remember(session, [key])); }
+    }
+
+    // Other members report the changes of their shards later, but a client must read its own writes at once.
+    private void InvalidateRemoteWrites(TrackingMode mode, Arguments words)
+    {
+        if (_keyspace.Sharded is not { } sharded || CommandTable.Resolve(words) is not { } spec) { return; }
+        if (!RedisSession.MayWrite(spec, words, view: null)) { return; }
+        if (spec.Name is "flushall" or "flushdb")
+        {
+            if (sharded.Shards.Any(_keyspace.IsRemote)) { Invalidate(keys: null); }
+            return;
+        }
+
+        List<string> keys =
+        [
+            .. from key in CommandKeys.Of(spec, words)
+               where _keyspace.IsRemote(sharded.ShardOf(KeySlot.Of(words[key.Place])))
+               let name = Encoding.Latin1.GetString(words[key.Place])
+               where mode.Prefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal))
+               select name,
+        ];
+        if (keys.Count > 0) { Invalidate(keys); }
     }
 
     // Nobody here hears what becomes of keys that other members hold: behind the reply he is told that he cannot keep them.

@@ -113,6 +113,13 @@ internal sealed class CrossSlotRunner(RedisSession session)
             _settled = job.Settled;
             if (result.Status == TransactionStatus.Done) { Report(draft); }
             else { draft.Clear(); }
+            if (result.Status == TransactionStatus.Done && session.Tracking.Mode is not null)
+            {
+                // The participants invalidate the client's cache as they settle, which must precede the reply.
+                await WaitForSettleAsync().ConfigureAwait(false);
+                if (!job.Settled.IsCompleted) { session.Tracking.Invalidate(keys: null); }
+            }
+
             if (result.Status == TransactionStatus.LacksMemory && memory.IsLacking) { continue; }
             if (result.Status != TransactionStatus.LacksMemory || allowance == largest
                 || (watched is null && commands.Count > 1))
