@@ -158,6 +158,22 @@ public sealed class DeliveryTests
     }
 
     [Fact]
+    public void A_burst_of_messages_reaches_a_subscriber_with_one_write()
+    {
+        var pipe = new Pipe();
+        using var client = new MemoryClient(_door, "client", static () => { });
+        var output = new RespOutput(pipe.Writer, client);
+        var session = new RedisSession(_door, output, "client", "door", default) { Kill = static () => { } };
+        _door.Channels.Add(ChannelKind.Exact, "c", session);
+        for (int i = 0; i < 100; i++) { _door.Channels.Write("c"u8, "text"u8, isSharded: false); }
+        Assert.False(pipe.Reader.TryRead(out _));
+
+        _door.Channels.Flush();
+        Assert.True(pipe.Reader.TryRead(out System.IO.Pipelines.ReadResult read));
+        Assert.Equal(100 * "*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$4\r\ntext\r\n".Length, read.Buffer.Length);
+    }
+
+    [Fact]
     public async Task A_subscription_writes_only_to_the_first_shard()
     {
         await new RespClient(_door).DoTogether("SUBSCRIBE news", "PSUBSCRIBE n*", "PING", "UNSUBSCRIBE");

@@ -11,6 +11,7 @@ internal sealed class Channels(Action<ChannelKind, string> changed) : ISubscript
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, List<RedisSession>>[] _listeners = [new(StringComparer.Ordinal), new(StringComparer.Ordinal), new(StringComparer.Ordinal)];
+    private readonly HashSet<RespOutput> _unsent = [];
     private volatile int _count;
 
     /// <summary>True if anybody listens to anything.</summary>
@@ -105,6 +106,23 @@ internal sealed class Channels(Action<ChannelKind, string> changed) : ISubscript
     /// <summary>Sends a message to all who listen.</summary>
     public void Deliver(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded)
     {
+        Write(channel, message, isSharded);
+        Flush();
+    }
+
+    /// <summary>Sends the written messages, with one system call for each subscriber.</summary>
+    public void Flush()
+    {
+        lock (_gate)
+        {
+            foreach (RespOutput output in _unsent) { output.Begin(); }
+            _unsent.Clear();
+        }
+    }
+
+    /// <summary>Gives a message to all who listen. It may wait in their outputs until <see cref="Flush"/>.</summary>
+    public void Write(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded)
+    {
         string name = Encoding.Latin1.GetString(channel);
         lock (_gate)
         {
@@ -122,14 +140,18 @@ internal sealed class Channels(Action<ChannelKind, string> changed) : ISubscript
         }
     }
 
-    private static void Send(List<RedisSession> listeners, ReadOnlySpan<byte> kind, ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message)
+    private void Send(
+        List<RedisSession> listeners, ReadOnlySpan<byte> kind, ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> channel,
+        ReadOnlySpan<byte> message)
     {
         var encoded = new PushMessage?[2]; // For each protocol at most once, however many listen.
         foreach (RedisSession listener in listeners)
         {
             if (!listener.Access.MayReceive(channel, message)) { continue; }
             int protocol = listener.Protocol;
-            listener.Output.Push(encoded[protocol - 2] ??= Encode(protocol, kind, pattern, channel, message));
+            PushMessage pushed = encoded[protocol - 2] ??= Encode(protocol, kind, pattern, channel, message);
+            listener.Output.Push(pushed, isInBurst: true);
+            _unsent.Add(listener.Output);
         }
     }
 

@@ -503,10 +503,12 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         lock (_delivery)
         {
             Tracking.Tell();
-            while (_messages.TryPeek(out Message message))
+            for (int burst = 0; _messages.TryPeek(out Message message); burst--)
             {
-                if (message.Missed is { } clients) { clients.ForEach(static client => client.Cut()); }
-                else { Channels.Deliver(message.Channel, message.Text, message.IsSharded); }
+                if (burst == 0) { burst = _messages.Count; }
+                if (message.Missed is null) { Channels.Write(message.Channel, message.Text, message.IsSharded); }
+                if (burst == 1 || message.Missed is not null) { Channels.Flush(); }
+                message.Missed?.ForEach(static client => client.Cut());
                 _messages.TryDequeue(out _); // Only now: who finds the queue empty may be sure that all is sent.
             }
         }

@@ -20,6 +20,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     public const int MostPushed = 32 * 1024 * 1024;
 
     private const int MinSharedBytes = 512; // A smaller message is cheaper to copy than to queue.
+    private const int MaxBurstBytes = 8 * 1024; // Every subscriber may have a buffer of this size.
 
     private readonly Lock _gate = new();
     private readonly PushMemory _pushes = client.Memory.Pushes;
@@ -105,11 +106,14 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     }
 
     /// <summary>Sends a message that the client does not wait for.</summary>
-    public void Push(PushMessage message)
+    /// <param name="message">The message.</param>
+    /// <param name="isInBurst">True if the caller calls <see cref="Begin"/> after further messages.</param>
+    public void Push(PushMessage message, bool isInBurst = false)
     {
         int length = message.Bytes.Length;
         lock (_gate)
         {
+            if (isInBurst && _last.Length + length > Math.Min(SmallBytes, MaxBurstBytes)) { Flush(); }
             if (_isEnded) { return; }
             if (length > SmallBytes || (length >= MinSharedBytes && _isFlushing)) { Enqueue(message.Bytes, message); }
             else
@@ -118,7 +122,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
                 _lastHasMessage = true;
             }
 
-            Flush();
+            if (!isInBurst || _chunks.Count > 0) { Flush(); }
         }
 
         // Replies do not count: they may hold the only copy of popped elements.
