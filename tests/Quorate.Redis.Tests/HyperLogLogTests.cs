@@ -32,6 +32,25 @@ public sealed class HyperLogLogTests
 #pragma warning restore CA5350
     }
 
+    [Fact]
+    public void A_dense_value_has_the_same_bytes_and_estimates_as_one_that_is_rebuilt_from_all_registers()
+    {
+        _redis.Do("PFADD h");
+        _redis.Do("PFDEBUG TODENSE h");
+        for (int i = 0; i < 300; i++)
+        {
+            string before = _redis.Do("GET h");
+            string reply = _redis.Do($"PFADD h {i} {i / 2} {i + 1000}");
+            Assert.Equal(before == _redis.Do("GET h") ? ":0" : ":1", reply);
+            Assert.Equal(":0", _redis.Do($"PFADD h {i}"));
+            _redis.Do($"PFADD rebuilt {i} {i / 2} {i + 1000}");
+            Assert.Equal(_redis.Do("PFCOUNT rebuilt none"), _redis.Do("PFCOUNT h"));
+        }
+
+        _redis.Do("PFDEBUG TODENSE rebuilt");
+        Assert.Equal(_redis.Do("GET rebuilt"), _redis.Do("GET h"));
+    }
+
     // What Redis counted last stands in its values; here it is used until an element is added, and never written.
     [Fact]
     public void A_count_that_came_with_a_value_is_taken_until_the_value_changes()

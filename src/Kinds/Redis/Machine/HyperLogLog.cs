@@ -65,12 +65,30 @@ internal static class HyperLogLog
     /// <returns>True if a register was raised.</returns>
     public static bool Add(ReadOnlySpan<byte> element, Span<byte> registers)
     {
-        ulong hash = Hash(element);
-        ref byte register = ref registers[(int)(hash & (Registers - 1))];
-        int zeros = BitOperations.TrailingZeroCount((hash >> IndexBits) | (1UL << HashBits));
-        if (register > zeros) { return false; }
-        register = (byte)(zeros + 1);
+        (int index, int rank) = Place(element);
+        if (registers[index] >= rank) { return false; }
+        registers[index] = (byte)rank;
         return true;
+    }
+
+    /// <summary>Adds an element to a dense value, and reads only its register.</summary>
+    /// <param name="element">The element.</param>
+    /// <param name="value">The stored value.</param>
+    /// <param name="changed">Null until a register is raised; then the bytes that <see cref="Encode"/> gives.</param>
+    public static void AddToDense(ReadOnlySpan<byte> element, ReadOnlySpan<byte> value, ref byte[]? changed)
+    {
+        (int index, int rank) = Place(element);
+        (int at, int shift) = (HeaderBytes + (index / 4 * 3), index % 4 * 6);
+        ReadOnlySpan<byte> stored = changed is null ? value[at..] : changed.AsSpan(at);
+        int four = stored[0] | (stored[1] << 8) | (stored[2] << 16);
+        if (((four >> shift) & 63) >= rank) { return; }
+        if (changed is null)
+        {
+            changed = NewDense();
+            value[HeaderBytes..].CopyTo(changed.AsSpan(HeaderBytes));
+        }
+
+        WriteFour(changed.AsSpan(at), (four & ~(63 << shift)) | (rank << shift));
     }
 
     /// <summary>What is to be stored.</summary>
@@ -78,9 +96,7 @@ internal static class HyperLogLog
     /// <param name="isSparse">True to store only runs, if they are few.</param>
     public static ReadOnlySpan<byte> Encode(ReadOnlySpan<byte> registers, bool isSparse)
     {
-        byte[] value = new byte[DenseBytes];
-        "HYLL"u8.CopyTo(value);
-        BinaryPrimitives.WriteUInt64LittleEndian(value.AsSpan(8), Stale);
+        byte[] value = NewDense();
         if (isSparse && TryWriteRuns(registers, value.AsSpan(HeaderBytes, MostSparseBytes - HeaderBytes), out int length))
         {
             value[4] = Sparse;
@@ -91,9 +107,7 @@ internal static class HyperLogLog
         for (int i = 0; i < Registers; i += 4)
         {
             int four = registers[i] | (registers[i + 1] << 6) | (registers[i + 2] << 12) | (registers[i + 3] << 18);
-            stored[0] = (byte)(four & 0xFF);
-            stored[1] = (byte)((four >> 8) & 0xFF);
-            stored[2] = (byte)(four >> 16);
+            WriteFour(stored, four);
             stored = stored[3..];
         }
 
@@ -111,6 +125,30 @@ internal static class HyperLogLog
         for (int i = HashBits; i >= 1; i--) { sum = (sum + having[i]) * 0.5; }
         sum += Registers * Sigma(having[0] / (double)Registers);
         return unchecked((long)Math.Round(Alpha * Registers * Registers / sum, MidpointRounding.AwayFromZero)); // Infinite for registers that no hash can give.
+    }
+
+    // An element's register, and the value to which the element raises it.
+    private static (int Index, int Rank) Place(ReadOnlySpan<byte> element)
+    {
+        ulong hash = Hash(element);
+        int zeros = BitOperations.TrailingZeroCount((hash >> IndexBits) | (1UL << HashBits));
+        return ((int)(hash & (Registers - 1)), zeros + 1);
+    }
+
+    private static byte[] NewDense()
+    {
+        byte[] value = new byte[DenseBytes];
+        "HYLL"u8.CopyTo(value);
+        BinaryPrimitives.WriteUInt64LittleEndian(value.AsSpan(8), Stale);
+        return value;
+    }
+
+    // Four registers take three bytes.
+    private static void WriteFour(Span<byte> to, int four)
+    {
+        to[0] = (byte)(four & 0xFF);
+        to[1] = (byte)((four >> 8) & 0xFF);
+        to[2] = (byte)(four >> 16);
     }
 
     private static bool TryMergeRuns(ReadOnlySpan<byte> stored, Span<byte> registers)

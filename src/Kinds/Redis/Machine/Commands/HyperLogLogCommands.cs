@@ -27,10 +27,24 @@ internal static class HyperLogLogCommands
     private static void Add(Call call)
     {
         if (!TryOpen(call, 1, out Entry entry)) { return; }
+        if (!entry.IsThere || HyperLogLog.IsSparse(ValueOf(entry))) { AddToSparse(call, entry); }
+        else { AddToDense(call, entry); }
+    }
+
+    private static void AddToDense(Call call, Entry entry)
+    {
+        ReadOnlySpan<byte> value = ValueOf(entry);
+        byte[]? changed = null;
+        for (int i = 2; i < call.Count; i++) { HyperLogLog.AddToDense(call[i], value, ref changed); }
+        if (changed is not null) { Store(call, entry, changed); }
+        call.Reply.Integer(changed is not null);
+    }
+
+    private static void AddToSparse(Call call, Entry entry)
+    {
         Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
         registers.Clear();
         bool isChanged = !entry.IsThere;
-        bool isSparse = isChanged || HyperLogLog.IsSparse(ValueOf(entry));
         if (entry.IsThere && !HyperLogLog.TryMerge(ValueOf(entry), registers))
         {
             call.Refuse(Corrupt);
@@ -38,17 +52,17 @@ internal static class HyperLogLogCommands
         }
 
         for (int i = 2; i < call.Count; i++) { isChanged |= HyperLogLog.Add(call[i], registers); }
-        if (isChanged) { Store(call, entry, registers, isSparse); }
+        if (isChanged) { Store(call, entry, HyperLogLog.Encode(registers, isSparse: true)); }
         call.Reply.Integer(isChanged);
     }
 
-    private static void Store(Call call, Entry entry, ReadOnlySpan<byte> registers, bool isSparse)
+    private static void Store(Call call, Entry entry, ReadOnlySpan<byte> value)
     {
-        StringCommands.Store(call, entry, HyperLogLog.Encode(registers, isSparse));
+        StringCommands.Store(call, entry, value);
         call.Notify(EventKind.String, "pfadd"u8, entry);
     }
 
-    // Redis keeps the result in the value. Here a read writes nothing: on any member it costs some microseconds, and a write would have to go through the log.
+    // Redis keeps the result in the value. Here a read writes nothing, because a write would need the log.
     private static void Count(Call call)
     {
         if (call.Count == 2)
@@ -58,6 +72,14 @@ internal static class HyperLogLogCommands
             if (!entry.IsThere || HyperLogLog.TryLastCount(ValueOf(entry), out last))
             {
                 call.Reply.Integer(last);
+                return;
+            }
+
+            if (entry.Head.Rows == 0 && !HyperLogLog.IsSparse(entry.Body))
+            {
+                // Members of all releases must count the same cost, which includes a second lookup.
+                call.Data.Begin();
+                call.Reply.Integer(RecentEstimates.Of(call.Open(1).Body));
                 return;
             }
         }
@@ -88,7 +110,7 @@ internal static class HyperLogLogCommands
         Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
         registers.Clear();
         if (!TryMerge(call, registers, out bool isSparse)) { return; }
-        Store(call, call.Open(1), registers, isSparse);
+        Store(call, call.Open(1), HyperLogLog.Encode(registers, isSparse));
         call.Reply.Ok();
     }
 
