@@ -37,6 +37,26 @@ public sealed class ScriptTests
         Assert.Equal("-NOSCRIPT No matching script. Please use EVAL.", _redis.Do("EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0"));
     }
 
+    [Theory]
+    [InlineData(FeatureLevel.FifthRelease, ":1")]
+    [InlineData(FeatureLevel.SixthRelease, ":0")]
+    public void A_new_script_evicts_the_oldest_of_a_full_group(int level, string keepsOldest)
+    {
+        _redis.Level = level;
+        string[] group =
+        [
+            .. Enumerable.Range(0, 100_000).Select(static number => $"return {number}")
+                .Where(static script => Hash(script).StartsWith("ff", StringComparison.Ordinal)).Take(81),
+        ];
+        foreach (string script in group.Prepend("return 1")) { _redis.Do("SCRIPT", "LOAD", script); }
+
+        Assert.Equal(
+            $"*4 :1 {keepsOldest} :1 :1",
+            _redis.Do("SCRIPT", "EXISTS", Hash("return 1"), Hash(group[0]), Hash(group[1]), Hash(group[^1])));
+
+        static string Hash(string script) => ScriptBook.HashOf(Encoding.ASCII.GetBytes(script));
+    }
+
     // Goal: whatever a script or a library makes a member do counts, whoever listens and whatever is known already.
     [Fact]
     public void Messages_and_libraries_have_their_price()

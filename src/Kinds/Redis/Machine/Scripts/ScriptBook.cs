@@ -11,7 +11,11 @@ namespace Quorate.Redis.Machine;
 /// </summary>
 internal static class ScriptBook
 {
-    private const int Most = 10_000; // Then the one that was not used for longest goes.
+    // Scripts whose hashes begin with the same two digits form a group. A full group evicts its least recently used
+    // script, so a new script costs no scan of all others. The chance that 10,000 scripts fill one is below 1 in 10^6.
+    private const int GroupDigits = 2;
+    private const int MaxInGroup = 80;
+    private const int MaxInAllBeforeGroups = 10_000;
     private const int KeptBetween = 10_000; // Entries: a use is written down only so often.
     private const byte Kind = (byte)'s';
     private const byte UseKind = (byte)'u';
@@ -47,7 +51,7 @@ internal static class ScriptBook
                 throw new KeyLockedException();
             }
 
-            MakeRoom(data);
+            MakeRoom(data, hash);
             data.Writer.Put(row, script);
         }
 
@@ -90,12 +94,15 @@ internal static class ScriptBook
         return rows;
     }
 
-    private static void MakeRoom(Dataset data)
+    private static void MakeRoom(Dataset data, string hash)
     {
+        bool hasGroups = data.Level >= FeatureLevel.SixthRelease;
+        byte[] first = Row(UseKind, hasGroups ? hash[..GroupDigits] : "");
+        byte[] end = [.. first.AsSpan(..^1), (byte)(first[^1] + 1)];
         int count = 0;
         ulong oldest = ulong.MaxValue;
         byte[] gone = [];
-        using (ICursor cursor = data.Store.OpenCursor([0x03, UseKind], [0x03, UseKind + 1]))
+        using (ICursor cursor = data.Store.OpenCursor(first, end))
         {
             for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next(), count++)
             {
@@ -104,7 +111,7 @@ internal static class ScriptBook
             }
         }
 
-        if (count < Most) { return; }
+        if (count < (hasGroups ? MaxInGroup : MaxInAllBeforeGroups)) { return; }
         data.Writer.Delete(gone);
         gone[1] = Kind;
         data.Writer.Delete(gone);
