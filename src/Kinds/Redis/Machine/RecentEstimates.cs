@@ -1,27 +1,30 @@
 namespace Quorate.Redis.Machine;
 
 /// <summary>
-/// Remembers the estimates of some dense HyperLogLog values, in at most 400 kB for the whole process. It compares all
-/// bytes of a value, so no reply depends on it. Thread-safe.
+/// Remembers the estimates of a few dense HyperLogLog values, in at most 50 kB. It compares all bytes of a value, so
+/// no reply depends on it.
 /// </summary>
-internal static class RecentEstimates
+internal sealed class RecentEstimates
 {
-    private const int HashedBytes = 64;
-
-    private static readonly Estimate?[] Known = new Estimate?[32];
+    private readonly (byte[]? Value, long Count)[] _known = new (byte[]?, long)[4];
+    private int _next;
 
     /// <summary>Returns the estimate of a dense value.</summary>
-    public static long Of(ReadOnlySpan<byte> value)
+    public long Of(ReadOnlySpan<byte> value)
     {
-        ref Estimate? place = ref Known[MurmurHash.Compute(value[^HashedBytes..], 0) % (ulong)Known.Length];
-        if (Volatile.Read(ref place) is { } known && value.SequenceEqual(known.Value)) { return known.Count; }
+        foreach ((byte[]? known, long estimate) in _known)
+        {
+            if (value.SequenceEqual(known)) { return estimate; }
+        }
+
         Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
         registers.Clear();
         _ = HyperLogLog.TryMerge(value, registers); // Only a sparse value can be corrupt.
         long count = HyperLogLog.Count(registers);
-        Volatile.Write(ref place, new(value.ToArray(), count));
+        byte[] copy = _known[_next].Value ?? new byte[value.Length];
+        value.CopyTo(copy);
+        _known[_next] = (copy, count);
+        _next = (_next + 1) % _known.Length;
         return count;
     }
-
-    private sealed record Estimate(byte[] Value, long Count);
 }

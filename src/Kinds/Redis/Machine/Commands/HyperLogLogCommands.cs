@@ -79,7 +79,7 @@ internal static class HyperLogLogCommands
             {
                 // Members of all releases must count the same cost, which includes a second lookup.
                 call.Data.Begin();
-                call.Reply.Integer(RecentEstimates.Of(call.Open(1).Body));
+                call.Reply.Integer(call.Data.Estimates.Of(call.Open(1).Body));
                 return;
             }
         }

@@ -46,6 +46,9 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     /// <summary>What the current command or transaction holds.</summary>
     public CommandMemory Memory => _memory ??= new CommandMemory(this);
 
+    /// <summary>The last results of PFCOUNT.</summary>
+    public RecentEstimates Estimates => field ??= new();
+
     /// <summary>The sizes of the steps of commands and timers.</summary>
     public RedisBudgets Budgets { get; set; } = RedisBudgets.Default;
 
