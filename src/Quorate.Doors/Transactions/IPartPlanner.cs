@@ -65,6 +65,9 @@ internal sealed record PartRequest(
     /// <summary>True if the operations carry the events of another keyspace, and no client wrote them.</summary>
     public bool IsRelayed { get; init; }
 
+    /// <summary>True if the driver has reserved the <see cref="PlannedPart.Locks"/> of the last plan.</summary>
+    public bool IsReserved { get; init; }
+
     /// <summary>The feature level that all members have.</summary>
     public int Level { get; init; } = FeatureLevel.Newest;
 

@@ -49,6 +49,9 @@ internal sealed class PlannerShards(INodeClient node, IShardPlanner planner, Can
 
     private readonly ShardClient _shards = ShardClient.ForAnyMember(node, DoorNames.Transactions);
 
+    /// <summary>This member.</summary>
+    public INodeClient Node => node;
+
     /// <summary>Has the planner on a member that holds a shard answer a question from a view of it.</summary>
     public async ValueTask<ReadOnlyMemory<byte>> AskAsync(
         ShardId shard, ReadOnlyMemory<byte> question, bool isLinearizable)

@@ -19,6 +19,7 @@ internal sealed class ResultMemory(MemoryShare share, CancellationToken stop)
 
     private int _firstBytes = FreeBytes;
     private int _partBytes;
+    private long _withoutParts;
 
     /// <summary>Waits for the memory of the first attempt, unless only a few requests run.</summary>
     public ValueTask BeginAsync()
@@ -36,6 +37,16 @@ internal sealed class ResultMemory(MemoryShare share, CancellationToken stop)
 
     /// <summary>Takes memory for the coordinator's reply, which cannot wait because its part has run.</summary>
     public bool AdmitsReply(int bytes) => share.TryOverdraw((long)Copies * bytes);
+
+    /// <summary>Takes memory for parts that a planner has computed, which contain their results.</summary>
+    public bool TryHoldParts(long bytes)
+    {
+        _withoutParts = share.Bytes;
+        return bytes <= BusyBytes || share.TryOverdraw(_withoutParts + (Copies * bytes));
+    }
+
+    /// <summary>Returns that memory, so that the next plan can use it.</summary>
+    public void ReleaseParts() => share.Shrink(_withoutParts);
 
     /// <summary>Waits for the memory that an attempt has lacked.</summary>
     /// <returns>Null, or the refusal of a transaction whose results are too large.</returns>

@@ -17,6 +17,11 @@ internal sealed record TransactionPlan(ImmutableArray<PlannedPart> Parts, Transa
 /// <param name="Plan">Divides it among the shards. It is called again after a shard has been split or lost.</param>
 internal sealed record TransactionRequest(Func<ValueTask<TransactionPlan>> Plan)
 {
+    /// <summary>
+    /// Plans while the <see cref="PlannedPart.Locks"/> of the last plan are reserved. Default: null, no part has any.
+    /// </summary>
+    public Func<ValueTask<TransactionPlan>>? PlanReserved { get; init; }
+
     /// <summary>The client's id for it.</summary>
     public ClientId? Client { get; init; }
 
@@ -28,7 +33,8 @@ internal sealed record TransactionRequest(Func<ValueTask<TransactionPlan>> Plan)
 
     /// <summary>
     /// True to wait up to a second for the participants of etcd keyspaces, which then have revisions, and for those
-    /// that append, whose records consumers can then fetch.
+    /// that append, whose records consumers can then fetch. It also waits for parts that a planner has computed,
+    /// because the client's next plan would read their keys too early.
     /// </summary>
     public bool AwaitsRevisions { get; init; }
 
@@ -135,12 +141,13 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
     {
         ulong age = NewAge();
         using var wait = new LockWait(node, scheduler, age);
+        var reservation = new PlanReservation(this, node, scheduler, request, age, wait);
         TransactionPlan? plan = null;
         int givenUp = node.GivenUpMembers.Count;
         bool hasLeftSlotZero = false;
         while (true)
         {
-            plan ??= await request.Plan().ConfigureAwait(false);
+            plan ??= await reservation.PlanAsync().ConfigureAwait(false);
 
             // Another member may have refused this id meanwhile, and a recovery may have lost the record of that.
             if (request.Client is not null && node.GivenUpMembers.Count != givenUp)
@@ -165,6 +172,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
             }
 
             await new ThreadChange(scheduler.HasThreads);
+            if (await reservation.EndAttemptAsync(plan, outcome).ConfigureAwait(false)) { plan = null; }
             if (outcome.Status == TransactionStatus.LacksMemory)
             {
                 if (!wait.HasTime) { return new(TransactionStatus.Conflict, []); }
@@ -173,7 +181,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
             }
 
             if (!outcome.IsTransient || !await wait.PauseAsync(locked: null).ConfigureAwait(false)) { return outcome; }
-            if (outcome.Status != TransactionStatus.Conflict || plan.Refusal is not null) { plan = null; }
+            if (outcome.Status != TransactionStatus.Conflict || plan?.Refusal is not null) { plan = null; }
         }
     }
 
@@ -211,7 +219,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         Task<TransactionReply[]> settling =
             SettleAsync(attempt.Commands, RoundAsync(request, attempt.Commands, trace, isBrief));
         bool awaitsSettle = request.AwaitsRevisions && attempt.Commands.Any(settle =>
-            parts.Any(part => part.Shard == settle.Shard && part.Rank != PartRank.Ordinary));
+            parts.Any(part => part.Shard == settle.Shard && part is not { Rank: PartRank.Ordinary, Locks: null }));
         if ((awaitsSettle || attempt.Outcome.IsTransient) && await InTimeAsync(settling).ConfigureAwait(false))
         {
             attempt.Advance(await settling.ConfigureAwait(false), mayWait: false);

@@ -239,6 +239,7 @@ internal sealed class PartPlanning(INodeClient node, Func<string, RpcService?> s
                 Seed = question.Seed,
                 Trace = question.Trace,
                 IsRelayed = question.IsRelayed,
+                IsReserved = question.IsReserved,
                 Level = node.Level,
             };
             plans = planner is IShardPlanner wide && request.Level >= FeatureLevel.FifthRelease

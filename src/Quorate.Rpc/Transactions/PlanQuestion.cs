@@ -25,6 +25,12 @@ internal sealed record PlanQuestion(int Position, RequestedPart Part, ulong Seed
     /// <summary>A position that asks only for the <see cref="PlannedPart.Owner"/>, from feature level 27.</summary>
     public const int OnlyOwner = int.MaxValue - 1;
 
+    private const byte LinearizableFlag = 1;
+    private const byte ReservedFlag = 2; // From feature level 27.
+
+    /// <inheritdoc cref="PartRequest.IsReserved"/>
+    public bool IsReserved { get; init; }
+
     /// <inheritdoc cref="PartRequest.Trace"/>
     public TraceHeaders? Trace { get; init; }
 
@@ -41,7 +47,13 @@ internal sealed record PlanQuestion(int Position, RequestedPart Part, ulong Seed
                 reader.Count(int.MaxValue),
                 new(reader.Text(), ReadElements(ref reader), ReadElements(ref reader),
                     new(ReadText(ref reader), ReadText(ref reader)) { IsOfPart = reader.Bool() }),
-                reader.U64(), reader.Text(), reader.Bool());
+                reader.U64(), reader.Text(), IsLinearizable: false);
+            byte flags = reader.U8();
+            question = question with
+            {
+                IsLinearizable = (flags & LinearizableFlag) != 0,
+                IsReserved = (flags & ReservedFlag) != 0,
+            };
             if (reader.Remaining > 0 && reader.Text() is { Length: > 0 } user)
             {
                 PartCredentials relayed = new(Token: null) { OnBehalfOf = user };
@@ -77,7 +89,7 @@ internal sealed record PlanQuestion(int Position, RequestedPart Part, ulong Seed
         writer.Bool(Part.Credentials.IsOfPart);
         writer.U64(Seed);
         writer.Text(From);
-        writer.Bool(IsLinearizable);
+        writer.U8((byte)((IsLinearizable ? LinearizableFlag : 0) | (IsReserved ? ReservedFlag : 0)));
         if (level < FeatureLevel.FifthRelease || (Trace is null && !IsRelayed))
         {
             if (Part.Credentials.OnBehalfOf is { } user) { writer.Text(user); }
@@ -134,6 +146,11 @@ internal sealed record PlanAnswer(ImmutableArray<PlannedPart> Parts, Transaction
         }
 
         ulong owner = reader.Remaining > 0 ? reader.U64() : 0;
+        for (int i = 0; i < parts.Length && reader.Remaining > 0; i++)
+        {
+            parts[i] = parts[i] with { Locks = reader.Bytes().ToArray() };
+        }
+
         return reader.AtEnd ? new([.. parts.Select(part => part with { Owner = owner })], error) : null;
     }
 
@@ -153,7 +170,9 @@ internal sealed record PlanAnswer(ImmutableArray<PlannedPart> Parts, Transaction
             writer.Bytes(part.Label.Span);
         }
 
-        if (Parts is [{ Owner: not 0 and var owner }, ..]) { writer.U64(owner); }
+        // From feature level 27, either all parts of a keyspace have locks or none has.
+        if (Parts is [{ Owner: not 0 } or { Locks: not null }, ..]) { writer.U64(Parts[0].Owner); }
+        foreach (PlannedPart part in Parts.Where(static part => part.Locks is not null)) { writer.Bytes(part.Locks); }
         return writer.WrittenMemory;
     }
 }

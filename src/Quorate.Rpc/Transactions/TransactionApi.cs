@@ -133,7 +133,7 @@ internal sealed class TransactionApi(
     private TransactionError? ProblemOf(List<PlannedPart> parts) =>
         parts.Count > TransactionLimits.MaxShards
             ? TransactionError.Invalid($"A transaction can use at most {TransactionLimits.MaxShards} shards.")
-        : parts.Sum(static part => (long)part.Payload.Length) > TransactionLimits.MaxBytes
+        : parts.Sum(static part => part.Locks is null ? part.Payload.Length : 0L) > TransactionLimits.MaxBytes
             ? TransactionError.TooLarge(
                 $"The keys and values exceed {TransactionLimits.MaxBytes >> 20} MiB. Divide the transaction.")
         : parts.Count(static part => part.Rank == PartRank.Decides) > 1
@@ -154,8 +154,9 @@ internal sealed class TransactionApi(
         TransactionError? error = null;
         ImmutableArray<PlannedPart> plan = [];
         TraceHeaders? trace = TraceHeaders.Parse(call.TraceParent, call.TraceState);
-        TransactionOutcome outcome = await driver.RunAsync(new(PlanAsync)
+        TransactionOutcome outcome = await driver.RunAsync(new(() => PlanAsync(isReserved: false))
         {
+            PlanReserved = () => PlanAsync(isReserved: true),
             Client = id,
             Registry = ShardId.First,
             Memory = call.Memory,
@@ -166,14 +167,15 @@ internal sealed class TransactionApi(
         }).ConfigureAwait(false);
         return (await _completion.RunAsync(outcome, plan).ConfigureAwait(false), error);
 
-        async ValueTask<TransactionPlan> PlanAsync()
+        async ValueTask<TransactionPlan> PlanAsync(bool isReserved)
         {
             var parts = new List<PlannedPart>();
             error = Objection(request, call);
             for (int i = 0; i < request.Parts.Length && error is null && request.Key is not { Epoch: null }; i++)
             {
+                var question = new PlanQuestion(i, request.Parts[i], seed, call.From, isLinearizable);
                 PlanAnswer answer = await planning
-                    .PlanAsync(new(i, request.Parts[i], seed, call.From, isLinearizable) { Trace = trace }, call.Stop)
+                    .PlanAsync(question with { Trace = trace, IsReserved = isReserved }, call.Stop)
                     .ConfigureAwait(false);
                 parts.AddRange(answer.Parts);
                 error = answer.Error ?? ProblemOf(parts);

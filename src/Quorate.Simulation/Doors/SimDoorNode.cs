@@ -23,6 +23,9 @@ internal class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : Door
     private (KeyspaceList? Of, KeyspaceList List) _old = (null, KeyspaceList.Empty);
     private Exception? _failure;
 
+    /// <summary>The simulated cluster, and the position of the door's node in it.</summary>
+    public (SimCluster Cluster, int Index) Place => (cluster, node.Index);
+
     /// <inheritdoc/>
     public ClusterId Cluster => SimOptions.Cluster;
 

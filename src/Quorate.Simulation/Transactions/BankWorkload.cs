@@ -24,6 +24,9 @@ internal sealed record BankWorkload : TransactionWorkload, ISimLedger
     /// <summary>True if some transfers have an idempotency key. Default: false.</summary>
     public bool UsesKeys { get; init; }
 
+    /// <summary>True if some operations have keys of several slots. Default: false.</summary>
+    public bool JoinsOperations { get; init; }
+
     /// <inheritdoc/>
     public override string Name => "bank";
 
@@ -108,6 +111,7 @@ internal sealed record BankWorkload : TransactionWorkload, ISimLedger
             request.Add(keyspace, ValuesOf(session.Cluster, keyspace)?.ReadNumber(key) ?? new("get", key));
         }
 
+        JoinOperations(session, request);
         session.Commit(request, answer =>
         {
             long sum = answer.Results.Sum(static part => part.Sum(Number));
@@ -224,8 +228,24 @@ internal sealed record BankWorkload : TransactionWorkload, ISimLedger
             }
         }
 
+        JoinOperations(session, request);
+
         // The order of the parts chooses the coordinator.
         return new() { Id = request.Id, Parts = [.. session.Shuffled(request.Parts)] };
+    }
+
+    private void JoinOperations(Session session, SimTransaction request)
+    {
+        foreach (SimPart part in JoinsOperations && session.Random.Chance(1, 2) ? request.Parts : [])
+        {
+            if (!Keyspaces.Contains(part.Keyspace) || ValuesOf(session.Cluster, part.Keyspace) is not { } values)
+            {
+                continue;
+            }
+
+            part.Operations[0] = values.Join(part.Operations);
+            part.Operations.RemoveRange(1, part.Operations.Count - 1);
+        }
     }
 
     private sealed record Transfer(

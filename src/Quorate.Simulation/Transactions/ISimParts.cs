@@ -44,6 +44,9 @@ internal interface ISimValues : ISimParts
     /// <summary>The operation that reads a number.</summary>
     JsonArray ReadNumber(string key);
 
+    /// <summary>One operation that does the same as several additions, or several reads, and returns the sum.</summary>
+    JsonArray Join(IReadOnlyList<JsonArray> operations);
+
     /// <summary>The operation that appends to a list.</summary>
     JsonArray Append(string key, long value);
 

@@ -40,6 +40,7 @@ internal static class TransactionScenario
                 Events = events?.Name,
                 Scratch = scratch,
                 UsesKeys = seed >= FirstSeedWithKeys,
+                JoinsOperations = seed >= FirstSeedWithKeys,
             },
             new ListTransactionWorkload { Keyspaces = all, Keys = 2 + random.Below(8) },
             new LeasedKeyWorkload { Keyspaces = etcd, Keys = 1 + random.Below(3) },

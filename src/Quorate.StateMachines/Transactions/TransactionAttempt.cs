@@ -44,6 +44,12 @@ public sealed record PlannedPart(ShardId Shard, ReadOnlyMemory<byte> Payload)
 
     /// <inheritdoc cref="Prepare.Reservation"/>
     public Settlement? Reservation { get; init; }
+
+    /// <summary>
+    /// Null unless the planner has computed the payload and its results from what it has read. Then it is the payload
+    /// of a reservation that keeps those keys unchanged, or empty if the part depends on none.
+    /// </summary>
+    public byte[]? Locks { get; init; }
 }
 
 /// <summary>How an attempt, or a whole transaction, has ended.</summary>
@@ -189,7 +195,7 @@ public sealed class TransactionAttempt
     private ShardCommand PrepareOf(PlannedPart part) =>
         new(part.Shard, new Prepare(_id, _age, _coordinator.Shard, part.Payload)
         {
-            ResultLimit = _resultLimit,
+            ResultLimit = part.Locks is null ? _resultLimit : null,
             Reservation = part.Reservation,
         });
 

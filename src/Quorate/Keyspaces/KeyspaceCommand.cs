@@ -338,7 +338,12 @@ internal static class KeyspaceCommand
 
             // The other settings may make the growth possible, and the growth makes automatic splits possible.
             KeyspaceGrowth? growth = count is null ? null : new(client, updated, wait);
-            if (growth is not null) { response = await growth.BeginAsync(given, told == "off", cancellationToken); }
+            if (growth is not null)
+            {
+                TextWriter progress = parsed.InvocationConfiguration.Error;
+                response = await growth.BeginAsync(given, told == "off", progress, cancellationToken);
+            }
+
             if (splitting is not null)
             {
                 var change = new KeyspaceAutoSplitRequest { Name = updated, AutoSplit = splitting };

@@ -18,7 +18,6 @@ internal sealed class KeyspaceGrowth(RpcClient client, string name, TimeSpan wai
     private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(45);
 
     private int _wanted;
-    private string? _note;
 
     /// <summary>Describes how far a keyspace has grown; empty if it is not growing.</summary>
     public static string Progress(KeyspaceInfo keyspace) => keyspace.WantedShards == 0 ? ""
@@ -29,12 +28,19 @@ internal sealed class KeyspaceGrowth(RpcClient client, string name, TimeSpan wai
     /// <summary>Asks for a number of shards.</summary>
     /// <param name="shards">The number; null chooses it.</param>
     /// <param name="endsChanges">True to delete the keyspace's change topic, if nothing else is in the way.</param>
+    /// <param name="progress">Gets what a conversion changes, before it begins.</param>
     /// <param name="stop">Stops waiting.</param>
-    public async Task<KeyspaceResponse> BeginAsync(int? shards, bool endsChanges, CancellationToken stop)
+    public async Task<KeyspaceResponse> BeginAsync(
+        int? shards, bool endsChanges, TextWriter progress, CancellationToken stop)
     {
         KeyspaceInfo? before = await FindAsync(stop);
         _wanted = shards ?? Math.Max(await GroupCount.ChooseAsync(client, wait, stop), before?.Parts.Count ?? 0);
-        _note = before is { Groups: 0 } && _wanted > 1 ? DoorTable.Kinds.Catalog.Find(before.Kind)?.ShardingNote : null;
+        if (before is { Groups: 0 } && _wanted > 1
+            && DoorTable.Kinds.Catalog.Find(before.Kind)?.ShardingNote is { } note)
+        {
+            progress.WriteLine($"Note: {note}");
+        }
+
         try
         {
             return await AskAsync();
@@ -54,7 +60,6 @@ internal sealed class KeyspaceGrowth(RpcClient client, string name, TimeSpan wai
     /// <exception cref="CliException">The growth or the waiting has ended early.</exception>
     public async Task WaitAsync(TimeSpan limit, TextWriter progress, CancellationToken stop)
     {
-        if (_note is not null) { progress.WriteLine($"Note: {_note}"); }
         long start = Stopwatch.GetTimestamp();
         (long answeredAt, long printedAt, string printed) = (start, start, "");
         while (true)

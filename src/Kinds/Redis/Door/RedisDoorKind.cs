@@ -23,11 +23,14 @@ internal sealed class RedisDoorKind : DoorKind
     public static readonly UrlScheme SentinelScheme = new("redis+sentinel", "rediss+sentinel", 26379);
 
     private readonly ShardListeners _listeners = new();
+    private volatile Func<string, RedisKeyspace>? _served;
 
-    public RedisDoorKind()
+    /// <summary>Describes the protocol to one server.</summary>
+    /// <param name="keyspaceOf">Finds the keyspaces of a simulated member. Default: those of the opened door.</param>
+    public RedisDoorKind(Func<INodeClient, Keyspace, RedisKeyspace?>? keyspaceOf = null)
     {
         Machine = RedisKind.WithListeners(_listeners.Of);
-        Planner = new RedisPartPlanner();
+        Planner = new RedisPartPlanner(keyspaceOf ?? ((_, keyspace) => _served?.Invoke(keyspace.Name)));
     }
 
     public override MachineKind Machine { get; }
@@ -36,18 +39,23 @@ internal sealed class RedisDoorKind : DoorKind
 
     public override ImmutableArray<UrlScheme> Schemes => [Scheme, ClusterScheme, SentinelScheme];
 
-    public override IFrontDoor Open(DoorContext context) => new RedisServer(new RedisServerOptions
+    public override IFrontDoor Open(DoorContext context)
     {
-        Node = context.Node,
-        Listeners = _listeners,
-        Slow = context.Host.Slow,
-        Transactions = context.Host.Transactions,
-        Audit = context.Host.Options.Audit,
-        Memory = context.Memory,
-        Ports = context.Ports,
-        PlaceOf = context.PlaceOf,
-        MakeKeyspaces = context.MakeKeyspaces,
-    });
+        var server = new RedisServer(new RedisServerOptions
+        {
+            Node = context.Node,
+            Listeners = _listeners,
+            Slow = context.Host.Slow,
+            Transactions = context.Host.Transactions,
+            Audit = context.Host.Options.Audit,
+            Memory = context.Memory,
+            Ports = context.Ports,
+            PlaceOf = context.PlaceOf,
+            MakeKeyspaces = context.MakeKeyspaces,
+        });
+        _served = server.Served;
+        return server;
+    }
 
     public override string HowToRequireLogin(string keyspace) =>
         "'CONFIG SET requirepass PASSWORD' at its Redis port, and give every 'nopass' user a password";

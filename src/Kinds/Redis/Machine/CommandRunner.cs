@@ -189,6 +189,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
 
         if (data.Draft is { } draft)
         {
+            Confinement?.Check(spec, words);
             draft.Lookahead.Run(this, words, spec, reply);
             return;
         }

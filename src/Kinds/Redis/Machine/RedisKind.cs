@@ -9,6 +9,21 @@ namespace Quorate.Redis.Machine;
 /// <summary>Describes Redis keyspaces to shared code.</summary>
 public static class RedisKind
 {
+    private const string ShardingNote = """
+        In a sharded keyspace, these things change for clients. The conversion cannot be undone.
+          - A command, script or transaction with keys in several slots takes up to three fsyncs, and writes at most
+            20 MiB. A redis+cluster:// port refuses it with CROSSSLOT.
+          - MULTI refuses CONFIG SET and ACL. A script cannot read INFO keyspace.
+          - After EVAL, SCRIPT EXISTS and EVALSHA may not find the script at another member or in the transaction
+            API. Use SCRIPT LOAD.
+          - A request of the transaction API uses at most 128 shards. Its messages and keyspace events keep their
+            order only if all its keys share a slot.
+          - A flush, DBSIZE and KEYS briefly hold back all writes. INFO does not see all shards at one moment.
+          - READONLY has no effect, and there is no change topic.
+          - A running SCAN may repeat keys, and tracking clients drop their caches.
+        See 'Commands in a sharded keyspace' in docs/protocols/redis.md.
+        """;
+
     /// <summary>The kind, with machines that have no listener.</summary>
     public static MachineKind Machine { get; } = WithListeners(static _ => null);
 
@@ -25,9 +40,7 @@ public static class RedisKind
         Dumps = new RecordDumpContent(
             new SlotLayout(), DumpedRows.IsWellFormed, levelOf: DumpedRows.LevelOf, describeLoss: LostRows.Describe),
         Slots = new SlotLayout(),
-        ShardingNote = "In a sharded keyspace, a transaction across slots writes at most 20 MiB, MULTI refuses CONFIG "
-            + "SET and ACL, scripts cannot read INFO keyspace, and there is no change topic. See 'Commands in a "
-            + "sharded keyspace' in docs/protocols/redis.md.",
+        ShardingNote = ShardingNote,
         Journal = new Journal(),
         LimitMemory = MemoryLimit.Command,
         EvictionPolicies = [.. Enum.GetValues<EvictionPolicy>().Select(MemoryLimit.NameOf)],

@@ -11,14 +11,28 @@ namespace Quorate.Redis.Simulation;
 /// <summary>The numbers and lists that transactions across keyspaces keep in a Redis keyspace.</summary>
 internal sealed class SimRedisParts : ISimValues
 {
+    private const string SumScript = "local sum = 0 for i, key in ipairs(KEYS) do "
+        + "sum = sum + (ARGV[i] and redis.call('INCRBY', key, ARGV[i]) or redis.call('GET', key) or 0) end return sum";
+
     /// <inheritdoc/>
-    public DoorKind Door { get; } = new RedisDoorKind();
+    public DoorKind Door { get; } = new RedisDoorKind(static (node, keyspace) =>
+    {
+        (SimCluster cluster, int index) = ((SimDoorNode)node).Place;
+        return cluster.RedisOf(keyspace.Shard).Servers[index].Served;
+    });
 
     /// <inheritdoc/>
     public JsonArray Add(string key, long amount) => new("INCRBY", key, amount);
 
     /// <inheritdoc/>
     public JsonArray ReadNumber(string key) => new("GET", key);
+
+    /// <inheritdoc/>
+    public JsonArray Join(IReadOnlyList<JsonArray> operations) => new(
+    [
+        "EVAL", SumScript, operations.Count, .. operations.Select(static one => one[1]!.DeepClone()),
+        .. operations.Where(static one => one.Count > 2).Select(static one => one[2]!.DeepClone()),
+    ]);
 
     /// <inheritdoc/>
     public JsonArray Append(string key, long value) => new("RPUSH", key, value);

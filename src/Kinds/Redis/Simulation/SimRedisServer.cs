@@ -41,6 +41,9 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
 
     private RedisKeyspace? _keyspace;
 
+    /// <summary>The keyspace in this life of the node, or null. Use it only within a step of the node.</summary>
+    public RedisKeyspace? Served => TryOpen() is null ? null : _keyspace;
+
     /// <summary>Opens the door without a client, as a real server does for a sharded keyspace.</summary>
     public void Start() => Node.Do(_ => TryOpen());
 

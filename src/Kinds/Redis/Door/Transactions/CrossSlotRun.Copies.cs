@@ -14,6 +14,19 @@ internal sealed partial class CrossSlotRun
     private readonly StagedCopies _copies = new(keyspace.Staging);
     private int _restarts;
 
+    // Runs drafts until one has had all its rows and copies. Returns null then, or else the attempt's result.
+    private async ValueTask<CommitResult?> DraftAndStageAsync(Keyspace sharded)
+    {
+        CommitResult? failure = await DraftAsync(sharded).ConfigureAwait(false);
+        while (failure is null && _status == DraftStatus.Incomplete)
+        {
+            failure = await StageAsync(sharded).ConfigureAwait(false)
+                ?? await DraftAsync(sharded).ConfigureAwait(false);
+        }
+
+        return failure;
+    }
+
     // Continues the copy that the last draft wants. Returns null once it is complete, or else the attempt's result.
     private async ValueTask<CommitResult?> StageAsync(Keyspace sharded)
     {

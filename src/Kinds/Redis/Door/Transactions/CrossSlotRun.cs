@@ -175,13 +175,7 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
         }
 
         long began = keyspace.Scheduler.GetTimestamp();
-        CommitResult? failure = await DraftAsync(sharded).ConfigureAwait(false);
-        while (failure is null && _status == DraftStatus.Incomplete)
-        {
-            failure = await StageAsync(sharded).ConfigureAwait(false)
-                ?? await DraftAsync(sharded).ConfigureAwait(false);
-        }
-
+        CommitResult? failure = await DraftAndStageAsync(sharded).ConfigureAwait(false);
         TimeSpan taken = keyspace.Scheduler.GetElapsedTime(began);
         if (taken >= SlowDraft && failure?.Status != TransactionStatus.Unavailable)
         {
@@ -331,7 +325,7 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
     {
         Copies = _copies,
         ConsumerPolls = keyspace.ConsumerPolls,
-        Events = keyspace.Messages.Events,
+        Events = _drafted[0].Part is null ? keyspace.Messages.Events : EventChoice.None,
     });
 
     private void RunDraft()

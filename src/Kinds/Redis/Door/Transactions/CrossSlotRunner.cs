@@ -11,9 +11,6 @@ namespace Quorate.Redis.Door;
 /// <param name="session">The session.</param>
 internal sealed class CrossSlotRunner(RedisSession session)
 {
-    private const int Growth = 8;
-    private const long MinLargestAllowance = 48 * 1024 * 1024; // The largest MSET and the largest MULTI fit.
-
     private static readonly TimeSpan MaxSettleWait = TimeSpan.FromSeconds(1);
 
     private readonly RedisKeyspace _keyspace = session.Keyspace;
@@ -100,7 +97,6 @@ internal sealed class CrossSlotRunner(RedisSession session)
             ScriptCalls = _keyspace.Monitors.HasAny ? [] : null,
             ScriptReads = session.Tracking.TracksScripts ? new(StringComparer.Ordinal) : null,
         };
-        long largest = Math.Max(MinLargestAllowance, _keyspace.Memory.MaxReplyBytes);
         for (long allowance = CrossSlotJob.FreeBytes; ;)
         {
             await memory.TakeAsync(allowance).ConfigureAwait(false);
@@ -121,14 +117,14 @@ internal sealed class CrossSlotRunner(RedisSession session)
             }
 
             if (result.Status == TransactionStatus.LacksMemory && memory.IsLacking) { continue; }
-            if (result.Status != TransactionStatus.LacksMemory || allowance == largest
-                || (watched is null && commands.Count > 1))
+            if (result.Status != TransactionStatus.LacksMemory || (watched is null && commands.Count > 1)
+                || JobMemory.AllowanceAfter(allowance, _keyspace) is not { } larger)
             {
                 memory.End(reply.Bytes);
                 return (result, draft.Slot);
             }
 
-            allowance = Math.Min(largest, allowance * Growth);
+            allowance = larger;
         }
     }
 

@@ -3,8 +3,11 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Core;
+using Quorate.Doors.Common;
 using Quorate.Doors.Transactions;
+using Quorate.Node;
 using Quorate.Redis.Machine;
+using Quorate.Replication;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.Transactions;
 
@@ -15,16 +18,22 @@ namespace Quorate.Redis.Door;
 /// <c>["HSET","cart:9","state","paid"]</c>, and a condition is
 /// <c>{"read":["HGET","cart:9","state"],"equals":"new"}</c>.
 /// </summary>
-internal sealed class RedisPartPlanner : IShardPlanner
+/// <param name="keyspaceOf">Returns a keyspace in a member's door, or null while that door is not open.</param>
+internal sealed class RedisPartPlanner(Func<INodeClient, Keyspace, RedisKeyspace?>? keyspaceOf = null) : IShardPlanner
 {
     /// <inheritdoc/>
-    public ImmutableArray<ShardPlan> Plan(IReadView view, PartRequest request) => Plan(view, request, out _);
+    public ImmutableArray<ShardPlan> Plan(IReadView view, PartRequest request) =>
+        Plan(view, request, out _) ?? throw NeedsUpgrade();
 
     /// <inheritdoc/>
     public async ValueTask<ImmutableArray<ShardPlan>> PlanAsync(
         IReadView view, PartRequest request, PlannerShards shards)
     {
-        ImmutableArray<ShardPlan> plans = Plan(view, request, out bool needsCopies);
+        if (Plan(view, request, out bool needsCopies) is not { } plans)
+        {
+            return await DraftAsync(request, shards.Node).ConfigureAwait(false);
+        }
+
         if (!needsCopies || SubscriberCopies.AreComplete(view)) { return plans; }
         if (!SubscriberCopies.AreRequested(view))
         {
@@ -48,23 +57,77 @@ internal sealed class RedisPartPlanner : IShardPlanner
     public ValueTask<bool> CompleteAsync(CommittedPart part, PlannerShards shards, LockWait wait) =>
         PartMessages.DeliverAsync(part, shards, wait);
 
-    private static ImmutableArray<ShardPlan> Plan(IReadView view, PartRequest request, out bool needsCopies)
+    private static PartRefusedException NeedsUpgrade() => new(
+        "The keys of a command lie in different hash slots of a sharded keyspace, which works once all members are "
+        + "upgraded. Until then, give the keys one hash tag, as in {user1}:name and {user1}:age.");
+
+    // No shard checks the rights of a draft again, so they come from a linearizable view.
+    private async ValueTask<ImmutableArray<ShardPlan>> DraftAsync(PartRequest request, INodeClient node)
+    {
+        if (request.Level < FeatureLevel.SixthRelease
+            && node.MemberLevels.Any(static member => member.Level < FeatureLevel.SixthRelease))
+        {
+            throw NeedsUpgrade();
+        }
+
+        AccessUser? user;
+        PartStep.Command[] steps;
+        RedisKeyspace? keyspace = keyspaceOf?.Invoke(node, request.Keyspace);
+        ReadResult read = await node.ReadAsync(request.Keyspace.Shard, ReadLevel.Linearizable).ConfigureAwait(false);
+        using (IReadView? view = read.View)
+        {
+            if (view is null || request.Level < FeatureLevel.SixthRelease || keyspace?.Find() != request.Keyspace.Shard)
+            {
+                throw new PartRefusedException(
+                    "The keyspace is not ready for commands across slots.", TransactionStatus.Unavailable);
+            }
+
+            user = UserOf(view, request, out _);
+            steps = StepsOf(request, user);
+        }
+
+        using MemoryClient memory = keyspace.NewMemberClient();
+        return await new PartDrafter(keyspace, request, steps, user ?? AccessUser.Open, memory.Replies).PlanAsync()
+            .ConfigureAwait(false);
+    }
+
+    // Returns the conditions and then the operations, if a transaction can have them and the user may run them.
+    private static PartStep.Command[] StepsOf(PartRequest request, AccessUser? user)
+    {
+        bool isStrict = request.Level >= FeatureLevel.StableTransactionIds;
+        return
+        [
+            .. request.Conditions.Select(
+                one => Checked(ConditionOf(one, isStrict, request.Level), one.GetProperty("read"))),
+            .. request.Operations.Select(one => Checked(new(0, WordsOf(one)), one)),
+        ];
+
+        PartStep.Command Checked(PartStep.Command step, JsonElement command)
+        {
+            CommandSpec spec = SpecOf(step);
+            JsonElement[] words = [.. command.EnumerateArray()];
+            foreach ((int place, _) in CommandKeys.Of(spec, step.Words)) { JsonBytes.RequireName(words[place]); }
+            return user?.Judge(spec, step.Words) is { } denial
+                ? throw new PartRefusedException($"{denial.Sentence}.", TransactionStatus.Denied)
+                : step;
+        }
+    }
+
+    // Returns null if a command has keys of several slots. Even a shard that has them all cannot run it.
+    private static ImmutableArray<ShardPlan>? Plan(IReadView view, PartRequest request, out bool needsCopies)
     {
         AccessUser? user = UserOf(view, request, out bool isAnonymous);
-        Keyspace keyspace = request.Keyspace;
+        (Keyspace keyspace, PartStep.Command[] steps, needsCopies) = (request.Keyspace, StepsOf(request, user), false);
+        if (keyspace.IsSpread && Array.Exists(steps, SpansSlots)) { return null; }
         bool isStrict = request.Level >= FeatureLevel.StableTransactionIds;
         (bool countsElsewhere, ShardId? publisher) = (false, null);
-        PartStep.Command[] operations = [.. request.Operations.Select(one => new PartStep.Command(0, WordsOf(one)))];
+        PartStep.Command[] operations = steps[request.Conditions.Length..];
         int? publishSlot = null;
 
         // The first key decides where a client id is stored, so the parts keep the order of their first keys.
         var parts = new OrderedDictionary<ShardId, (RedisPart Part, int Slot, List<int> If, List<int> Then)>();
-        foreach ((int i, JsonElement one) in request.Conditions.Index())
-        {
-            Add(ConditionOf(one, isStrict, request.Level), one.GetProperty("read"), i);
-        }
-
-        foreach ((int i, JsonElement one) in request.Operations.Index()) { Add(operations[i], one, i); }
+        for (int i = 0; i < request.Conditions.Length; i++) { Add(steps[i], i); }
+        for (int i = 0; i < operations.Length; i++) { Add(operations[i], i); }
         needsCopies = countsElsewhere;
 
         // As the coordinator, the shard of PUBLISH runs it before any other shard shows the transaction's writes.
@@ -75,16 +138,9 @@ internal sealed class RedisPartPlanner : IShardPlanner
                 [.. one.Value.If], [.. one.Value.Then])),
         ];
 
-        void Add(PartStep.Command step, JsonElement command, int position)
+        void Add(PartStep.Command step, int position)
         {
-            CommandSpec spec = SpecOf(step);
-            JsonElement[] words = [.. command.EnumerateArray()];
-            foreach ((int place, _) in CommandKeys.Of(spec, step.Words)) { JsonBytes.RequireName(words[place]); }
-            if (user?.Judge(spec, step.Words) is { } denial)
-            {
-                throw new PartRefusedException($"{denial.Sentence}.", TransactionStatus.Denied);
-            }
-
+            CommandSpec spec = CommandTable.Resolve(step.Words)!;
             bool publishes = spec.Name == "publish" && request.Level >= FeatureLevel.FifthRelease;
             int slot = !keyspace.IsSpread ? 0
                 : publishes ? publishSlot ??= PublishSlotOf(view, operations)
@@ -232,12 +288,8 @@ internal sealed class RedisPartPlanner : IShardPlanner
         return objection is null ? spec : throw new PartRefusedException(objection);
     }
 
-    // Keys that merely share a shard are refused too. After a split, the same request would otherwise be refused.
-    private static int SlotOf(CommandSpec spec, Arguments words) => CommandSlot.Of(spec, words) switch
-    {
-        CommandSlot.Several => throw new PartRefusedException(
-            $"The keys of '{spec.Name}' lie in different hash slots of a sharded keyspace. Send one command for each "
-            + "key, or give the keys one hash tag, as in {user1}:name and {user1}:age."),
-        var slot => Math.Max(0, slot),
-    };
+    private static bool SpansSlots(PartStep.Command step) =>
+        CommandSlot.Of(CommandTable.Resolve(step.Words)!, step.Words) == CommandSlot.Several;
+
+    private static int SlotOf(CommandSpec spec, Arguments words) => Math.Max(0, CommandSlot.Of(spec, words));
 }

@@ -12,7 +12,7 @@ public static class BulkWrite
 
     /// <summary>True if a job is one such command, and its user may run it. It then needs a draft of its own.</summary>
     public static bool Takes(DraftJob job) =>
-        job is { Watched: null, Commands: [var words] } && words.Count >= job.Budgets.BulkWords
+        job is { Watched: null, Part: null, Commands: [var words] } && words.Count >= job.Budgets.BulkWords
         && WordsPerKey(words) > 0
         && (job.User.IsUnlimited || job.User.Judge(CommandTable.Resolve(words)!, words) is null);
 

@@ -392,6 +392,13 @@ public sealed class Draft : IChangeListener
             job.Slot = CommandSlot.Several;
             _awaitsCount = BulkWrite.Divide(this, job);
         }
+        else if (job.Part is not null)
+        {
+            _data.Memory.OverrideLimit(Math.Min(WorkingFactor * _options.Allowance, _options.MemoryLimit));
+            job.PartStatus =
+                RedisPartRunner.RunInDraft(job, _data, random.Next(), scripts, _options.Allowance - _bytes);
+            Take(job.Reply.Bytes.Length);
+        }
         else if (job.Watched is null)
         {
             RunPipeline(job, random, scripts);
@@ -456,7 +463,8 @@ public sealed class Draft : IChangeListener
     private void CheckSize()
     {
         if (_bytes <= MaxEffectBytes) { return; }
-        if (_shards.Sum(static shard => shard.Part.Length) > MaxEffectBytes && MustCommit)
+        long carried = _job!.Part is null ? 0 : _job.Reply.Bytes.Length; // See DraftedPart.
+        if (carried + _shards.Sum(static shard => shard.Part.Length) > MaxEffectBytes && MustCommit)
         {
             throw new LimitReachedException(
                 $"ERR a command across slots can write {MaxEffectBytes >> 20} MiB; split it, or give its keys one hash "

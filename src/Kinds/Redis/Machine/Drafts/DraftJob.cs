@@ -1,3 +1,5 @@
+using Quorate.StateMachines.Transactions;
+
 namespace Quorate.Redis.Machine;
 
 /// <summary>Commands of one client, for a <see cref="Draft"/>. Each run replaces their replies.</summary>
@@ -15,6 +17,12 @@ public sealed class DraftJob(IReadOnlyList<Arguments> commands, ReplyWriter repl
 
     /// <summary>The watched keys of a transaction; null for a pipeline.</summary>
     public IReadOnlyList<PartStep.Watched>? Watched { get; init; }
+
+    /// <summary>A part of the transaction API that has the commands. The reply then gets the part's results.</summary>
+    public RedisPart? Part { get; init; }
+
+    /// <summary>How <see cref="Part"/> has ended: Done, ConditionFailed or Invalid.</summary>
+    public TransactionStatus PartStatus { get; internal set; }
 
     /// <summary>The budgets of its door.</summary>
     public RedisBudgets Budgets { get; init; } = RedisBudgets.Default;

@@ -15,6 +15,18 @@ public sealed class KeyReservation
     /// <summary>True to keep readers away from the written keys too. Their locks could abort the commit.</summary>
     public bool IsExclusive { get; set; }
 
+    /// <summary>Returns the reservation for all drafts of a part, which can use only the keys that it names.</summary>
+    public static KeyReservation Of(RedisPart part, Keyspace keyspace, RedisBudgets budgets)
+    {
+        var all = new KeyReservation();
+        foreach ((string name, bool isWritten) in RedisPartRunner.KeysOf(part)) { all._keys.Add(name, isWritten); }
+        if (all._keys.Count < budgets.ListedKeys) { return all; }
+        all._shards.AddRange(all._keys
+            .Select(key => (keyspace.GroupOf(KeySlot.Of(Encoding.Latin1.GetBytes(key.Key))).Slots, key.Value))
+            .Distinct());
+        return all;
+    }
+
     /// <summary>Adds what a draft has used.</summary>
     /// <param name="draft">The draft, which may be incomplete.</param>
     /// <param name="isWhole">True to reserve its shards as a whole.</param>

@@ -78,8 +78,9 @@ public sealed class RedisPart(int lastSlot)
     public static bool HasMessages(ReadOnlySpan<byte> results) =>
         ReadReceivers(results, out _).Exists(static number => number <= MessagesMark);
 
-    /// <summary>True if a prepared payload is such a part, and not that of a draft.</summary>
-    public static bool IsPart(ReadOnlySpan<byte> payload) => payload is [Format or StrictFormat, ..];
+    /// <summary>True if a prepared payload is such a part or a <see cref="DraftedPart"/>.</summary>
+    public static bool IsPart(ReadOnlySpan<byte> payload) =>
+        payload is [Format or StrictFormat or DraftedPart.Format, ..];
 
     /// <summary>Names the sender. Without one, the part may do everything.</summary>
     /// <param name="user">The sender's user.</param>

@@ -44,6 +44,7 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
     /// <inheritdoc/>
     public bool NeedsQuota(ReadOnlyMemory<byte> part) => part.Span is [EffectPart.Format, ..]
         ? EffectPart.NeedsSpace(part.Span)
+        : DraftedPart.Decode(part) is { } drafted ? EffectPart.NeedsSpace(drafted.Effects.Span)
         : RedisPart.Decode(part)?.Steps.Exists(TakesSpace) != false;
 
     /// <inheritdoc/>
@@ -60,6 +61,11 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
         in CommittedCommand command, ReadOnlyMemory<byte> part, IStoreWriter store, LockSet locks, ByteWriter results)
     {
         if (part.Span is [EffectPart.Format, ..]) { return _effects.Admit(command, part, store, locks, results); }
+        if (DraftedPart.Decode(part) is { } drafted)
+        {
+            return _effects.Admit(command, drafted.Effects, store, locks, results);
+        }
+
         if (RedisPart.Decode(part) is not { } decoded)
         {
             return Refuse(TransactionStatus.Invalid, results, "The part is malformed.");
@@ -106,6 +112,11 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
         in CommittedCommand command, ReadOnlyMemory<byte> part, in PartRun run, IStoreWriter store, ByteWriter results)
     {
         if (part.Span is [EffectPart.Format, ..]) { return _effects.Run(command, part, run, store, results); }
+        if (DraftedPart.Decode(part) is { } drafted)
+        {
+            return drafted.Run(machine, _effects, command, run, store, results);
+        }
+
         RedisPart decoded = RedisPart.Decode(part)!;
         Dataset data = machine.BeginWithoutSteps(command, store);
         bool isSettling = run.Mode == PartMode.Settle;
@@ -144,6 +155,45 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
         (data.Cache, data.IgnoresLocks) = (cache, false);
         data.Memory.ForgetLimit();
         return status;
+    }
+
+    /// <summary>Runs the part of a job in a draft, under the rules of a trial. The results go to its reply.</summary>
+    /// <exception cref="LimitReachedException">The part has reached a limit, which voids the draft.</exception>
+    public static TransactionStatus RunInDraft(DraftJob job, Dataset data, ulong seed, ScriptHost? scripts, long room)
+    {
+        var runner = new CommandRunner(data, seed, scripts)
+        {
+            Context = CommandContext.Transaction,
+            IsAtomic = true,
+            User = job.User.IsUnlimited ? null : job.User,
+            Confinement = new(KeysOf(job.Part!)),
+            MostReplyBytes = Math.Min(room, MaxReplyBytes),
+            ScriptSteps = job.User.OnlyReads ? MaxReaderSteps : ScriptHost.MostSteps / 2,
+        };
+        var scope = new AtomicScope(runner, isFull: false);
+        TransactionStatus status = RunSteps(job.Part!, runner, new() { Seed = seed }, job.Reply.Bytes);
+        scope.Commit();
+        return status;
+    }
+
+    /// <summary>The keys, with a character for each byte, and whether the part may write each.</summary>
+    public static SortedDictionary<string, bool> KeysOf(RedisPart part)
+    {
+        var keys = new SortedDictionary<string, bool>(StringComparer.Ordinal);
+        foreach (PartStep.OfKey step in part.Steps.OfType<PartStep.OfKey>()) { Add(step.Key.Span, !step.IsCondition); }
+        foreach ((CommandSpec spec, Arguments words) in CommandsOf(part))
+        {
+            bool isWrite = KeyLocks.Writes(spec, words);
+            foreach ((int place, _) in CommandKeys.Of(spec, words)) { Add(words[place], isWrite); }
+        }
+
+        return keys;
+
+        void Add(ReadOnlySpan<byte> key, bool isWrite)
+        {
+            string name = Encoding.Latin1.GetString(key);
+            keys[name] = isWrite || keys.GetValueOrDefault(name);
+        }
     }
 
     private static TransactionStatus RunInScope(
@@ -234,26 +284,6 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
         step is PartStep.Replace { Value.Dump.IsEmpty: false }
         || (step is PartStep.Command command && CommandTable.Resolve(command.Words) is { IsReadOnly: false } spec
             && ((spec.Flags & CommandFlags.DenyOom) != 0 || spec.HasAny(CommandTraits.Scripting)));
-
-    // The keys, with a character for each byte, and whether the part may write each.
-    private static SortedDictionary<string, bool> KeysOf(RedisPart part)
-    {
-        var keys = new SortedDictionary<string, bool>(StringComparer.Ordinal);
-        foreach (PartStep.OfKey step in part.Steps.OfType<PartStep.OfKey>()) { Add(step.Key.Span, !step.IsCondition); }
-        foreach ((CommandSpec spec, Arguments words) in CommandsOf(part))
-        {
-            bool isWrite = KeyLocks.Writes(spec, words);
-            foreach ((int place, _) in CommandKeys.Of(spec, words)) { Add(words[place], isWrite); }
-        }
-
-        return keys;
-
-        void Add(ReadOnlySpan<byte> key, bool isWrite)
-        {
-            string name = Encoding.Latin1.GetString(key);
-            keys[name] = isWrite || keys.GetValueOrDefault(name);
-        }
-    }
 
     private static TransactionStatus Refuse(TransactionStatus status, ByteWriter results, string reason)
     {
