@@ -230,7 +230,8 @@ public sealed class TopicMessageTests(MessageServer server) : IClassFixture<Mess
         JsonNode letter = Assert.Single(await OfTopic(server.Endpoint, "kafka", "poison.dead-letters").NextAsync());
         Assert.Equal(("k", "/w=="), ((string?)letter["key"], (string?)letter["value"]!["base64"]));
         Assert.Equal(
-            $"{{'h':'1','dead-letter-reason':'{new string('r', 1024)}','dead-letter-group':'poison',"
+            $"{{'h':'1','dead-letter-timestamp':'{messages[0]["timestamp"]}',"
+            + $"'dead-letter-reason':'{new string('r', 1024)}','dead-letter-group':'poison',"
             + "'dead-letter-topic':'poison','dead-letter-partition':'0','dead-letter-offset':'0'}",
             letter["headers"]!.ToJsonString().Replace('"', '\''));
     }

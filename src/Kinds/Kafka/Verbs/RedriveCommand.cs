@@ -5,6 +5,7 @@ using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Door.Consumers;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Records;
 
 namespace Quorate.Kafka.Verbs;
@@ -24,7 +25,10 @@ internal sealed class RedriveCommand(StreamRun run, string topic, bool isConfirm
 
     private readonly TransactionalProducer _producer = new(run.Client, $"{Group}.{topic}");
     private readonly HashSet<(string Topic, string Group)> _checked = [];
+    private readonly Dictionary<string, RedriveTarget> _targets = [];
     private long _moved;
+
+    private string Progress => $"{_moved} {(_moved == 1 ? "record" : "records")} moved from {topic}";
 
     /// <summary>Creates the command.</summary>
     public static Verb Create()
@@ -54,6 +58,23 @@ internal sealed class RedriveCommand(StreamRun run, string topic, bool isConfirm
                 ExitCode.Usage, $"Name the topic that has the dead letters: {DeadLetterRecords.TopicFor(topic)}.");
         }
 
+        try { await MoveAllAsync(); }
+        catch (StreamException e) when (AccessBook.IsRefusal(e.Error))
+        {
+            throw new StreamException(
+                e.Error,
+                $"{e.Message}. A redrive reads and deletes the records of {topic}, and writes to their topic. It also "
+                + $"uses the group {Group} and the transactional id {Group}.{topic}.");
+        }
+
+        run.Output.WriteLine(
+            run.IsJson ? new JsonObject { ["topic"] = topic, ["moved"] = _moved }.ToJsonString() : Progress);
+    }
+
+    private async Task MoveAllAsync()
+    {
+        // A signal waits for the current transaction, which would otherwise block consumers until its timeout.
+        using var signals = new StopSignals();
         StreamPartition[] partitions = (await run.Client.TopicAsync(topic, makes: false, run.Stop)).Partitions();
         await _producer.BeginAsync(run.Stop);
         Dictionary<StreamPartition, long> moved = await run.Client.CommittedAsync(Group, partitions, run.Stop);
@@ -68,14 +89,16 @@ internal sealed class RedriveCommand(StreamRun run, string topic, bool isConfirm
             await DeleteAsync(partition, next);
             while (next < ends[partition])
             {
+                if (signals.Token.IsCancellationRequested)
+                {
+                    throw new CliException(
+                        ExitCode.Failed, $"The command was interrupted with {Progress}. Run it again to continue.");
+                }
+
                 next = await MoveAsync(partition, next, ends[partition]);
                 await DeleteAsync(partition, next);
             }
         }
-
-        run.Output.WriteLine(run.IsJson
-            ? new JsonObject { ["topic"] = topic, ["moved"] = _moved }.ToJsonString()
-            : $"{_moved} {(_moved == 1 ? "record" : "records")} moved from {topic}");
     }
 
     // Moves some dead letters, and returns the offset that follows them.
@@ -90,18 +113,19 @@ internal sealed class RedriveCommand(StreamRun run, string topic, bool isConfirm
             .SelectMany(batch => StreamFetch.Decode(partition, batch.Header, batch.Bytes.Span))
             .Where(letter => letter.Offset >= from && letter.Offset < end))
         {
-            var unpacked = DeadLetterRecords.Unpack(letter, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-            if (records.Count == MaxRecords || (unpacked is null && records.Count > 0))
+            long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+            var unpacked = DeadLetterRecords.Unpack(letter, now);
+            string? objection = unpacked is var (to, _, content)
+                ? (await TargetAsync(to.Topic)).ObjectionTo(content, to.Number, now)
+                : "is no dead letter, or was too large to be copied.";
+            if (records.Count == MaxRecords || (objection is not null && records.Count > 0))
             {
                 next = letter.Offset;
                 break;
             }
 
-            (StreamPartition origin, string group, StreamRecord record) = unpacked ?? throw new CliException(
-                ExitCode.Precondition,
-                $"{partition}: the record at offset {letter.Offset} is no dead letter, or was too large to be copied. "
-                + $"To discard it, run 'quorate stream reset-offsets {Group} --topic {topic} --partition "
-                + $"{partition.Number} --to-offset {letter.Offset + 1} --yes', and redrive again.");
+            if (objection is not null) { throw Stuck(partition, letter.Offset, objection); }
+            (StreamPartition origin, string group, StreamRecord record) = unpacked!.Value;
             if (!isConfirmed && _checked.Add((origin.Topic, group))) { await CheckAsync(origin.Topic, group); }
             records.Add((origin, record));
         }
@@ -121,6 +145,16 @@ internal sealed class RedriveCommand(StreamRun run, string topic, bool isConfirm
         return next;
     }
 
+    private CliException Stuck(StreamPartition partition, long offset, string objection) => new(
+        ExitCode.Precondition,
+        TerminalText.Clean(
+            $"{partition}: the record at offset {offset} {objection} To discard it, run 'quorate stream reset-offsets "
+            + $"{Group} --topic {topic} --partition {partition.Number} --to-offset {offset + 1} --yes'. Then redrive "
+            + $"again. So far, {Progress}."));
+
+    private async ValueTask<RedriveTarget> TargetAsync(string name) =>
+        _targets.GetValueOrDefault(name) ?? (_targets[name] = await RedriveTarget.ReadAsync(run, name));
+
     private async Task CheckAsync(string origin, string group)
     {
         var others = new List<string>();
@@ -130,18 +164,17 @@ internal sealed class RedriveCommand(StreamRun run, string topic, bool isConfirm
             if (offsets.Keys.Any(one => one.Topic == origin)) { others.Add(other); }
         }
 
-        List<StreamSetting> settings = await run.Client.SettingsAsync(origin, run.Stop);
-        string? effect = others.Count > 0
-            ? $"has other consumer groups: {string.Join(", ", others)}. Quorate's transaction clients skip the "
-                + "redriven records there, but a Kafka client gets them a second time"
-            : settings.Exists(static one =>
-                one.Name == "cleanup.policy" && one.Value.Contains("compact", StringComparison.Ordinal))
-            ? "is compacted, so a redriven record replaces any newer record of its key"
-            : null;
-        if (effect is not null)
+        string effects = others.Count == 0 ? ""
+            : $"The topic {origin} has other consumer groups: {string.Join(", ", others)}. Quorate's transaction "
+                + "clients skip the redriven records there, but a Kafka client gets them a second time. ";
+        if (_targets[origin].IsCompacted)
         {
-            throw new CliException(
-                ExitCode.Usage, TerminalText.Clean($"The topic {origin} {effect}. Add --yes to confirm."));
+            effects += $"The topic {origin} is compacted, so a redriven record replaces any newer record of its key. ";
+        }
+
+        if (effects.Length > 0)
+        {
+            throw new CliException(ExitCode.Usage, TerminalText.Clean($"{effects}Add --yes to confirm."));
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Kafka.Door.Consumers;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
@@ -96,8 +97,9 @@ internal static class CreateTopicsApi
     // 0 lets the server choose.
     private static int PartitionsOf(WantedTopic topic) => Math.Max(topic.Assignments.Count, topic.Partitions);
 
-    private static ImmutableSortedDictionary<string, string> SettingsOf(WantedTopic topic) => topic.Configs
-        .ToImmutableSortedDictionary(static one => one.Name, static one => one.Value!, StringComparer.Ordinal);
+    private static ImmutableSortedDictionary<string, string> SettingsOf(WantedTopic topic) =>
+        DeadLetterRecords.WithDefaults(topic.Name, topic.Configs
+            .ToImmutableSortedDictionary(static one => one.Name, static one => one.Value!, StringComparer.Ordinal));
 
     private static ValueTask<Objection> MakeAsync(KafkaCall call, WantedTopic topic) => Administration.ChangeTopicAsync(
         call, to => CreateTopic.Write(to, topic.Name, PartitionsOf(topic), SettingsOf(topic)));

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Quorate.Core;
+using Quorate.Kafka.Door.Consumers;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Door.Shards;
 using Quorate.Kafka.Door.Wire;
@@ -69,8 +70,10 @@ internal static class MetadataApi
             {
                 if (!call.May(view, AclResource.Topic, name)) { continue; }
                 call.Audit?.Begin([new("topic", name)], "CreateTopics");
-                Objection objection = await Administration.ChangeTopicAsync(call, to => CreateTopic.Write(
-                    to, name, partitions: 0, ImmutableSortedDictionary<string, string>.Empty)).ConfigureAwait(false);
+                ImmutableSortedDictionary<string, string> settings =
+                    DeadLetterRecords.WithDefaults(name, ImmutableSortedDictionary<string, string>.Empty);
+                Objection objection = await Administration.ChangeTopicAsync(
+                    call, to => CreateTopic.Write(to, name, partitions: 0, settings)).ConfigureAwait(false);
                 call.Audit?.End(objection.Error);
 
                 // After any other failure the client asks again, as it does while Kafka creates a topic.

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Text.Json.Nodes;
 using Quorate.Core;
 using Quorate.Doors.Transactions;
@@ -86,7 +85,6 @@ internal sealed class TopicSource(Func<string, KafkaKeyspace> keyspaceOf, IPartP
         return records is [var record] && record.Offset == receipt.Offset ? record : throw MessageException.Stale();
     }
 
-    // Dead letters stay until an operator has seen them, and must take the largest records.
     private static async Task CreateAsync(SessionClient client, string topic)
     {
         using (IReadView? view = client.Keyspace.ReadNow())
@@ -94,15 +92,9 @@ internal sealed class TopicSource(Func<string, KafkaKeyspace> keyspaceOf, IPartP
             if (view is not null && StreamQueries.TopicIdOf(view, topic) != 0) { return; }
         }
 
-        string maxBytes = TopicSettings.MaxBatchBytes.ToString(CultureInfo.InvariantCulture);
-        (string, string)[] settings =
-        [
-            ("cleanup.policy", "delete"), ("retention.ms", "-1"), ("retention.bytes", "-1"),
-            ("max.message.bytes", maxBytes),
-        ];
         try
         {
-            await client.CreateTopicAsync(topic, partitions: 1, settings, client.Call.Stop).ConfigureAwait(false);
+            await client.CreateTopicAsync(topic, partitions: 1, [], client.Call.Stop).ConfigureAwait(false);
         }
         catch (StreamException e) when (AccessBook.IsRefusal(e.Error))
         {
