@@ -18,13 +18,16 @@ internal sealed record RequestedKey(string Text, int? Epoch)
     // The minute covers the time between the client's measurement and the question's entry in the log.
     private const long MaxAgeMilliseconds = TransactionLimits.ClientIdMilliseconds - 60_000;
 
+    // No key reaches this epoch, so a request with it is always refused.
+    private const int MaxEpoch = int.MaxValue - 1;
+
     /// <summary>In a question, true if the cluster would still know of a commit.</summary>
     public bool IsRecent { get; init; }
 
     /// <summary>Reads the key of a transaction; null if it has none.</summary>
     public static RequestedKey? Of(JsonElement request)
     {
-        long? epoch = NumberOf(request, "epoch", int.MaxValue - 1);
+        long? epoch = NumberOf(request, "epoch", MaxEpoch);
         return RequestedTransaction.IdOf(request, Field) is { } text ? new(text, (int)(epoch ?? 0))
             : epoch is null ? null
             : throw Invalid($"An \"epoch\" needs an \"{Field}\".");
@@ -53,11 +56,22 @@ internal sealed record RequestedKey(string Text, int? Epoch)
     /// <summary>Adds the key to the part of the keyspace <c>default</c>, or adds such a part.</summary>
     public void AddTo(List<PlannedPart> parts, string keyspace, ulong owner)
     {
-        var key = new IdempotencyKey(IdempotencyKey.HashOf(keyspace, owner, Text), Epoch);
+        var key = new IdempotencyKey(IdempotencyKey.HashOf(keyspace, Text), owner, Epoch);
         int place = parts.FindIndex(static part => part.Shard == ShardId.First);
         if (place < 0) { parts.Add(new(ShardId.First, key.Wrap([]))); }
         else { parts[place] = parts[place] with { Payload = key.Wrap(parts[place].Payload.Span) }; }
     }
+
+    /// <summary>Returns a request that changes nothing. Its refusal says whether the key is used.</summary>
+    public RequestedTransaction Probe() => new(Id: null, []) { Key = this with { Epoch = MaxEpoch } };
+
+    /// <summary>Returns the answer for a refused request, given the outcome of its <see cref="Probe"/>.</summary>
+    public TransactionAnswer AnswerAfter(TransactionAnswer refusal, TransactionOutcome probe) =>
+        probe.Results.Any(IdempotencyKey.IsUsed) ? AnswerTo(probe)!
+        : refusal.Status != 409 || probe.Results.Any(static one => IdempotencyKey.EpochIn(one) is not null) ? refusal
+        : TransactionAnswer.Of(TransactionError.Unavailable(
+            "A condition is false, but an earlier transaction with this idempotency key may be the reason, and the "
+            + "keyspace 'default' did not answer."));
 
     /// <summary>Returns the answer if the key decides it; null if the outcome has its usual meaning.</summary>
     public TransactionAnswer? AnswerTo(TransactionOutcome outcome)

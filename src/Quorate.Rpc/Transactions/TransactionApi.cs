@@ -94,6 +94,14 @@ internal sealed class TransactionApi(
             answer = AuditedParts.Refuses(planning, request)
                 ? TransactionAnswer.Of(AuditedParts.Refusal)
                 : await RunAsync(request, call).ConfigureAwait(false);
+
+            // An earlier commit with the key can be the cause of a refusal that came before the key was checked.
+            if (request.Key is { Epoch: not null } key && answer.Status is 400 or 404 or 409 or 507)
+            {
+                (TransactionOutcome probe, _) =
+                    await CommitAsync(key.Probe(), id: null, call, isLinearizable: false).ConfigureAwait(false);
+                answer = key.AnswerAfter(answer, probe);
+            }
         }
         finally
         {

@@ -9,13 +9,16 @@ namespace Quorate.StateMachines.KeyValue;
 /// What a transaction does with an idempotency key, in its part of the keyspace <c>default</c>. It needs
 /// <see cref="FeatureLevel.SixthRelease"/>.
 /// </summary>
-/// <remarks>The part is <c>2 | hash | epoch + 1 varuint, or 0 | a <see cref="KvPart"/>, or nothing</c>.</remarks>
-/// <param name="Hash">The hash of the key and its owner.</param>
+/// <remarks>
+/// The part is <c>2 | hash | owner u64 | epoch + 1 varuint, or 0 | a <see cref="KvPart"/>, or nothing</c>.
+/// </remarks>
+/// <param name="Hash">The hash of the key.</param>
+/// <param name="Owner">The user, as in <see cref="ClientId.Owner"/>.</param>
 /// <param name="Epoch">
 /// The transaction commits only if the key is unused and has this epoch. Null asks whether the key is used, and
 /// raises the epoch of an unused key, so that no earlier request can still commit.
 /// </param>
-public readonly record struct IdempotencyKey(UInt128 Hash, int? Epoch)
+public readonly record struct IdempotencyKey(UInt128 Hash, ulong Owner, int? Epoch)
 {
     private const byte Format = 2; // A KvPart begins with 1.
 
@@ -26,14 +29,12 @@ public readonly record struct IdempotencyKey(UInt128 Hash, int? Epoch)
 
     /// <summary>Hashes a key. No request's id has the same hash, because an id is valid UTF-8.</summary>
     /// <param name="keyspace">The keyspace that has checked the login.</param>
-    /// <param name="owner">The user, as in <see cref="ClientId.Owner"/>.</param>
     /// <param name="key">The client's text.</param>
-    public static UInt128 HashOf(string keyspace, ulong owner, string key)
+    public static UInt128 HashOf(string keyspace, string key)
     {
         var bytes = new ByteWriter();
         bytes.U8(0xFF);
         bytes.Text(keyspace);
-        bytes.U64(owner);
         bytes.Text(key);
         return ClientId.Of(bytes.Written, []).Id;
     }
@@ -50,10 +51,11 @@ public readonly record struct IdempotencyKey(UInt128 Hash, int? Epoch)
     /// <summary>Returns a part that has the key, and then the conditions and operations of another part.</summary>
     public ReadOnlyMemory<byte> Wrap(ReadOnlySpan<byte> part)
     {
-        var to = new ByteWriter(part.Length + 32);
+        var to = new ByteWriter(part.Length + 40);
         to.U8(Format);
         to.U64((ulong)(Hash >> 64));
         to.U64(unchecked((ulong)Hash));
+        to.U64(Owner);
         to.VarUInt(Epoch is { } epoch ? (ulong)epoch + 1 : 0);
         to.Raw(part);
         return to.WrittenMemory;
@@ -64,10 +66,11 @@ public readonly record struct IdempotencyKey(UInt128 Hash, int? Epoch)
     {
         var from = new ByteReader(part.Span);
         if (from.U8() != Format) { return null; }
-        (var hash, int epoch) = (new UInt128(from.U64(), from.U64()), from.Count(int.MaxValue));
+        (var hash, ulong owner, int epoch) =
+            (new UInt128(from.U64(), from.U64()), from.U64(), from.Count(int.MaxValue));
         if (from.Failed) { return null; }
         part = part[from.Offset..];
-        return new(hash, epoch == 0 ? null : epoch - 1);
+        return new(hash, owner, epoch == 0 ? null : epoch - 1);
     }
 
     /// <summary>The name of its lock. The console shows it without the first letter.</summary>

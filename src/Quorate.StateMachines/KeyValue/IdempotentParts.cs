@@ -43,23 +43,20 @@ internal sealed class IdempotentParts(KvPartRunner rest, TransactionBook book) :
         in CommittedCommand command, ReadOnlyMemory<byte> part, in PartRun run, IStoreWriter store, ByteWriter results)
     {
         if (IdempotencyKey.Unwrap(ref part) is not { } key) { return rest.Run(command, part, run, store, results); }
-        var id = new ClientId(key.Hash, Content: 0);
-        var row = new TransactionReply(TransactionStatus.Done);
+        (ClientId id, TransactionReply? known) = Find(store, key, command.Clock);
+        TransactionReply row = RowOf(key, TransactionStatus.Done, epoch: 0);
         if (run.Mode != PartMode.Settle)
         {
-            TransactionReply? known =
-                ClientOutcomes.Find(store, Prefix, id, since: command.Clock - TransactionLimits.ClientIdMilliseconds);
             if (known is { Status: TransactionStatus.Done })
             {
                 results.Raw(IdempotencyKey.Used);
                 return TransactionStatus.Invalid;
             }
 
-            // The row of an unused key has its epoch in place of a revision.
             long epoch = known is { Results: [var stored] } ? stored.Revision : 0;
             if (key.Epoch is null)
             {
-                row = new(TransactionStatus.Aborted) { Results = [new(default, default, epoch + 1)] };
+                row = RowOf(key, TransactionStatus.Aborted, epoch + 1);
             }
             else if (key.Epoch != epoch)
             {
@@ -77,5 +74,26 @@ internal sealed class IdempotentParts(KvPartRunner rest, TransactionBook book) :
         }
 
         return status;
+    }
+
+    // A row has its owner in place of a label, and the epoch of an unused key in place of a revision.
+    private static TransactionReply RowOf(IdempotencyKey key, TransactionStatus status, long epoch)
+    {
+        var owner = new ByteWriter(sizeof(ulong));
+        owner.U64(key.Owner);
+        return new(status) { Results = [new(owner.WrittenMemory, default, epoch)] };
+    }
+
+    // Requests have no owner while authentication is off. The first user of a key therefore shares its row with them,
+    // so that a retry finds its commit after authentication was turned on or off. Further users have their own rows.
+    private static (ClientId Id, TransactionReply? Row) Find(IStoreReader store, IdempotencyKey key, long clock)
+    {
+        long since = clock - TransactionLimits.ClientIdMilliseconds;
+        (ClientId shared, ClientId own) = (new(key.Hash, Content: 0), new(key.Hash ^ key.Owner, Content: 0));
+        TransactionReply? row = ClientOutcomes.Find(store, Prefix, own, since);
+        if (row is not null || key.Owner == 0) { return (own, row); }
+        row = ClientOutcomes.Find(store, Prefix, shared, since);
+        ulong first = row is { Results: [var stored] } ? new ByteReader(stored.Label.Span).U64() : 0;
+        return first == 0 || first == key.Owner ? (shared, row) : (own, null);
     }
 }

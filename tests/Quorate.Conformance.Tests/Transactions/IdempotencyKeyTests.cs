@@ -36,6 +36,38 @@ public sealed class IdempotencyKeyTests(MessageServer server) : IClassFixture<Me
         Assert.Equal("['1']", await CountOfAsync("free"));
     }
 
+    [Theory]
+    [InlineData("409 condition-failed", "{'keyspace':'redis','if':[{'read':['GET','no'],'equals':1}]}")]
+    [InlineData("400 invalid", "{'keyspace':'kafka','then':[['produce','none',null,'v']]}")]
+    [InlineData("404 keyspace-not-found", "{'keyspace':'none','then':[['put','k',1]]}")]
+    public async Task A_used_key_comes_before_the_refusal_of_another_part(string refusal, string part)
+    {
+        string refused = $"'parts':[{{'keyspace':'default','then':[['put','k',1]]}},{part}]";
+        Assert.Equal(refusal, await CommitAsync(refusal, refused));
+        Assert.Equal("200", await CommitAsync(refusal, Count(refusal)));
+        Assert.Equal(Used, await CommitAsync(refusal, refused));
+    }
+
+    [Fact]
+    public async Task A_key_stays_used_when_authentication_is_turned_on_or_off()
+    {
+        server.Cluster.Run("keyspace create shop");
+        Run("user add root:r", "user add ann:a", "user grant-role root root", "user grant-role ann root");
+        const string Put = "'parts':[{'keyspace':'shop','then':[['put','k',1]]}]";
+        (_http.Endpoint, _http.Headers) = (new(server.Endpoint, "/keyspaces/shop/"), [TransactionHttp.Basic("ann:a")]);
+        Assert.Equal(("200", "false"), (await CommitAsync("open", Put), await AskAsync("void")));
+
+        Run("auth enable");
+        Assert.Equal(("true", Used), (await AskAsync("open"), await CommitAsync("open", Put)));
+        Assert.Equal("422 stale-epoch 1", await CommitAsync("void", Put));
+        Assert.Equal("200", await CommitAsync("closed", Put));
+
+        Run("auth disable --user root:r");
+        Assert.Equal(("true", Used), (await AskAsync("closed"), await CommitAsync("closed", Put)));
+
+        void Run(params string[] steps) => Array.ForEach(steps, step => server.Cluster.Run($"{step} --keyspace shop"));
+    }
+
     [Fact]
     public async Task After_the_answer_false_a_late_request_cannot_commit_but_a_new_one_can()
     {
