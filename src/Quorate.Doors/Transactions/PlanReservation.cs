@@ -17,11 +17,13 @@ namespace Quorate.Doors.Transactions;
 /// <param name="wait">The request's time.</param>
 internal sealed class PlanReservation(
     TransactionDriver driver, INodeClient node, DoorScheduler scheduler, TransactionRequest request, ulong age,
-    LockWait wait)
+    LockWait wait) : IDisposable
 {
     private ImmutableArray<PlannedPart> _wanted = [];
     private HeldReservation? _held;
+    private PlanTurns.Turn? _turn;
     private bool _isComputed;
+    private bool _isStuck;
 
     /// <summary>Plans an attempt. <see cref="EndAttemptAsync"/> must follow.</summary>
     public async ValueTask<TransactionPlan> PlanAsync()
@@ -39,9 +41,22 @@ internal sealed class PlanReservation(
             if (_held is not null) { await _held.StopAsync().ConfigureAwait(false); }
         }
 
-        _isComputed = plan.Parts.Any(static part => part.Locks is not null);
-        if (!_isComputed) { return plan; }
+        if (plan.Parts.All(static part => part.Locks is null)) { return plan; }
         wait.Exclude(scheduler.GetElapsedTime(began));
+        if (_turn is null && (_turn = driver.Turns.Enter([.. plan.Parts.SelectMany(static part => part.WrittenKeys)]))
+            .Begun is { } begun)
+        {
+            plan = new([]); // It is outdated after the wait, and must not keep its memory.
+            await begun.Task.ConfigureAwait(false);
+
+            // A long queue is no reason to give up, but a shard that stays locked or unavailable is.
+            if (!_turn.FollowsStuck) { wait.Extend(); }
+            return wait.HasTime
+                ? await PlanAsync().ConfigureAwait(false)
+                : plan with { Refusal = new(TransactionStatus.Conflict, []) };
+        }
+
+        _isComputed = true;
         _wanted =
         [
             .. plan.Parts.Where(static part => part.Locks is [_, ..])
@@ -63,6 +78,7 @@ internal sealed class PlanReservation(
     /// <summary>Releases what an attempt has left. Returns true if its plan must not be used again.</summary>
     public async ValueTask<bool> EndAttemptAsync(TransactionPlan plan, TransactionOutcome outcome)
     {
+        _isStuck = outcome.IsTransient || outcome.Status == TransactionStatus.Unknown;
         if (_isComputed && outcome.IsTransient) { request.Memory?.ReleaseParts(); }
         if (_held is { } reservation)
         {
@@ -75,6 +91,12 @@ internal sealed class PlanReservation(
 
         (bool isComputed, _isComputed) = (_isComputed, false);
         return isComputed;
+    }
+
+    /// <summary>Lets the next request with its keys begin.</summary>
+    public void Dispose()
+    {
+        if (_turn is not null) { driver.Turns.Leave(_turn, _isStuck); }
     }
 
     private static bool HaveSameLocks(PlannedPart one, PlannedPart other) =>

@@ -82,6 +82,9 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
     /// <summary>Counts and traces its transactions. A server's drivers share that of their host.</summary>
     public TransactionMeter Meter { get; set; } = new();
 
+    /// <summary>Orders the requests whose computed parts compete for keys.</summary>
+    public PlanTurns Turns { get; } = new(scheduler);
+
     /// <summary>Runs a transaction. The caller has checked that all members support transactions.</summary>
     /// <returns>The outcome. If it is transient, the time ran out and nothing happened.</returns>
     public async Task<TransactionOutcome> RunAsync(TransactionRequest request)
@@ -141,7 +144,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
     {
         ulong age = NewAge();
         using var wait = new LockWait(node, scheduler, age);
-        var reservation = new PlanReservation(this, node, scheduler, request, age, wait);
+        using var reservation = new PlanReservation(this, node, scheduler, request, age, wait);
         TransactionPlan? plan = null;
         int givenUp = node.GivenUpMembers.Count;
         bool hasLeftSlotZero = false;

@@ -148,7 +148,10 @@ internal sealed record PlanAnswer(ImmutableArray<PlannedPart> Parts, Transaction
         ulong owner = reader.Remaining > 0 ? reader.U64() : 0;
         for (int i = 0; i < parts.Length && reader.Remaining > 0; i++)
         {
-            parts[i] = parts[i] with { Locks = reader.Bytes().ToArray() };
+            byte[] locks = reader.Bytes().ToArray();
+            ulong[] keys = new ulong[reader.Count(reader.Remaining / sizeof(ulong))];
+            for (int key = 0; key < keys.Length; key++) { keys[key] = reader.U64(); }
+            parts[i] = parts[i] with { Locks = locks, WrittenKeys = [.. keys] };
         }
 
         return reader.AtEnd ? new([.. parts.Select(part => part with { Owner = owner })], error) : null;
@@ -172,7 +175,13 @@ internal sealed record PlanAnswer(ImmutableArray<PlannedPart> Parts, Transaction
 
         // From feature level 27, either all parts of a keyspace have locks or none has.
         if (Parts is [{ Owner: not 0 } or { Locks: not null }, ..]) { writer.U64(Parts[0].Owner); }
-        foreach (PlannedPart part in Parts.Where(static part => part.Locks is not null)) { writer.Bytes(part.Locks); }
+        foreach (PlannedPart part in Parts.Where(static part => part.Locks is not null))
+        {
+            writer.Bytes(part.Locks);
+            writer.VarUInt((ulong)part.WrittenKeys.Length);
+            foreach (ulong key in part.WrittenKeys) { writer.U64(key); }
+        }
+
         return writer.WrittenMemory;
     }
 }

@@ -50,6 +50,9 @@ public sealed record PlannedPart(ShardId Shard, ReadOnlyMemory<byte> Payload)
     /// of a reservation that keeps those keys unchanged, or empty if the part depends on none.
     /// </summary>
     public byte[]? Locks { get; init; }
+
+    /// <summary>With <see cref="Locks"/>, the hashes of the keys for which the request takes turns.</summary>
+    public ImmutableArray<ulong> WrittenKeys { get; init; } = [];
 }
 
 /// <summary>How an attempt, or a whole transaction, has ended.</summary>

@@ -1,6 +1,8 @@
 using System.Text.Json.Nodes;
 using Quorate.Core;
 using Quorate.Fixtures;
+using Quorate.Rpc.Transactions;
+using Quorate.StateMachines.Transactions;
 using Xunit;
 
 namespace Quorate.Cli.Tests.Transactions;
@@ -9,7 +11,7 @@ namespace Quorate.Cli.Tests.Transactions;
 /// Redis parts whose commands have keys of several slots. The keys b, c, d and a lie in four shards, in this order.
 /// Single quotes stand for double quotes, and backticks for the quotes of Lua.
 /// </summary>
-[Trait("Category", "Slow")]
+[Trait("Category", "Long")]
 public sealed class CrossSlotPartTests : IAsyncDisposable
 {
     private const string Move = "['LMOVE','a','b','LEFT','RIGHT']";
@@ -42,7 +44,7 @@ public sealed class CrossSlotPartTests : IAsyncDisposable
     public ValueTask DisposeAsync()
     {
         _http.Dispose();
-        return _cluster.DisposeAsync();
+        return _cluster?.DisposeAsync() ?? default;
     }
 
     [Fact]
@@ -140,10 +142,10 @@ public sealed class CrossSlotPartTests : IAsyncDisposable
     [Fact]
     public async Task Competing_clients_move_each_job_once_and_never_see_a_false_condition()
     {
-        const int Clients = 6;
-        const int Moves = 10;
+        const int Clients = 20;
+        const int Moves = 2;
         const string Sum = "{'read':['EVAL_RO','return redis.call(`llen`,KEYS[1])+redis.call(`llen`,KEYS[2])',"
-            + "2,'a','b'],'equals':60}";
+            + "2,'a','b'],'equals':40}";
         await StartAsync(shards: 4, "a", "b");
         await RunAsync($"['RPUSH','a',{string.Join(',', Enumerable.Range(0, Clients * Moves))}]");
         string[][] taken = await Task.WhenAll(Enumerable.Range(0, Clients).Select(async client =>
@@ -215,6 +217,18 @@ public sealed class CrossSlotPartTests : IAsyncDisposable
                 Assert.False(line.StartsWith('-'), line);
             }
         }
+    }
+
+    [Fact]
+    public void A_member_without_the_keyspace_exchanges_the_locks_with_the_planner()
+    {
+        var question = new PlanQuestion(0, new("redis", [], [], default), Seed: 0, "", IsLinearizable: false);
+        Assert.True(PlanQuestion.Decode((question with { IsReserved = true }).Encode().Span)
+            is { IsReserved: true, IsLinearizable: false });
+        PlannedPart[] parts =
+            [new(new(2), default) { Locks = [], WrittenKeys = [7, 8] }, new(new(3), default) { Locks = [9] }];
+        Assert.True(PlanAnswer.Decode(new PlanAnswer([.. parts]).Encode().Span)
+            is { Parts: [{ Locks: [], WrittenKeys: [7, 8] }, { Locks: [9], WrittenKeys: [] }] });
     }
 
     private static string Words(string command) => $"['{command.Replace(" ", "','").Replace('~', ' ')}']";

@@ -21,11 +21,11 @@ public static class KafkaKind
             Dumps = new RecordDumpContent(
                 new ShardSlots(), DumpedRows.IsWellFormed, DumpedRows.CompleteRestore, DumpedRows.LevelOf,
                 LockTitles.DescribeLoss),
-            Slots = new ShardSlots(),
             ShardingNote = "In a sharded keyspace, a Kafka transaction takes more rounds of replication, and becomes "
                 + "visible in its partitions at different moments. An unavailable shard stops its partitions and the "
                 + "transactions that use them. The conversion cannot be undone. See 'Shard a Kafka keyspace' in "
                 + "docs/protocols/kafka.md.",
+            Slots = new ShardSlots(),
             LockTitle = LockTitles.Of,
             ShardedLevel = FeatureLevel.ShardedKafka,
         };

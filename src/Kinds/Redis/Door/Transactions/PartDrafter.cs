@@ -14,6 +14,8 @@ namespace Quorate.Redis.Door;
 /// </summary>
 internal sealed class PartDrafter
 {
+    private const int MaxTurnKeys = 2000;
+
     private static readonly TimeSpan MaxMemoryWait = TimeSpan.FromSeconds(2);
 
     private readonly RedisKeyspace _keyspace;
@@ -129,6 +131,9 @@ internal sealed class PartDrafter
                 {
                     Slot = isLead ? _slot : group.Slots.First,
                     Locks = locks.GetValueOrDefault(group.Shard).ToArray(),
+                    WrittenKeys = isLead && !isFinal
+                        ? [.. _keys.WrittenHashes.Take(MaxTurnKeys).Select(hash => hash ^ sharded.Shard.Value)]
+                        : [],
                 },
                 [.. Enumerable.Range(0, isLead ? _request.Conditions.Length : 0)],
                 [.. Enumerable.Range(0, isLead ? _request.Operations.Length : 0)]);

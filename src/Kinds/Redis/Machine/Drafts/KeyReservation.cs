@@ -15,6 +15,10 @@ public sealed class KeyReservation
     /// <summary>True to keep readers away from the written keys too. Their locks could abort the commit.</summary>
     public bool IsExclusive { get; set; }
 
+    /// <summary>The hashes of the keys that a draft may write.</summary>
+    public IEnumerable<ulong> WrittenHashes => _keys.Where(static key => key.Value)
+        .Select(static key => MurmurHash.Compute(Encoding.Latin1.GetBytes(key.Key)));
+
     /// <summary>Returns the reservation for all drafts of a part, which can use only the keys that it names.</summary>
     public static KeyReservation Of(RedisPart part, Keyspace keyspace, RedisBudgets budgets)
     {
