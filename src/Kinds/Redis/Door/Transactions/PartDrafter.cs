@@ -79,8 +79,8 @@ internal sealed class PartDrafter
     private static int SlotOf(List<Arguments> commands) =>
         commands.Exists(static words => CommandTable.Resolve(words)!.Name == "publish")
             ? 0
-            : commands.SelectMany(static words =>
-                CommandKeys.Of(CommandTable.Resolve(words)!, words).Select(key => KeySlot.Of(words[key.Place]))).First();
+            : commands.SelectMany(static words => CommandKeys.Of(CommandTable.Resolve(words)!, words)
+                .Select(key => KeySlot.Of(words[key.Place]))).First();
 
     private bool TryHold(long bytes) => !(_lacksMemory = !JobMemory.TryHold(_memory, held: 0, bytes));
 
