@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Conformance.Tests.Faults;
+using Quorate.Conformance.Tests.Transactions;
 using Xunit;
 
 namespace Quorate.Conformance.Tests;
@@ -129,6 +130,27 @@ public sealed class FullDiskTests : IDisposable
             () => Tool.Quorate("member", "move-leader", cluster.Servers[2].Name, "--endpoints", cluster.Endpoints)
                 .Error.Contains("is nearly full", StringComparison.Ordinal),
             "a refusal");
+    }
+
+    [Fact]
+    public async Task A_full_disk_does_not_hide_the_outcome_of_an_idempotency_key()
+    {
+        using ClusterProcesses cluster = StartOnSmallDisk();
+        var http = new HttpConsumer(cluster.Servers[0].Endpoint, "", "");
+        Assert.Equal(200, (await CommitAsync("paid")).Status);
+        Fill(leaveBytes: 2 * 1024 * 1024);
+        cluster.Servers[0].WaitForLog("disk-nearly-full", 0);
+
+        Assert.Equal("422 already-committed", (await CommitAsync("paid")).Summary);
+        Assert.Equal("507 no-space", (await CommitAsync("unpaid")).Summary);
+        foreach (string key in (string[])["paid", "unpaid"])
+        {
+            Answered answer = await http.PostAsync("transactions/outcome", $"{{'idempotencyKey':'{key}','ageMs':0}}");
+            Assert.Equal(key == "paid", (bool?)answer.Json["committed"]);
+        }
+
+        Task<Answered> CommitAsync(string key) => http.PostAsync(
+            "transactions", $"{{'idempotencyKey':'{key}','parts':[{{'keyspace':'default','then':[['put','k',1]]}}]}}");
     }
 
     // Another program takes every inode of a real file system.

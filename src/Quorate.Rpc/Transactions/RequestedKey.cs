@@ -18,16 +18,13 @@ internal sealed record RequestedKey(string Text, int? Epoch)
     // The minute covers the time between the client's measurement and the question's entry in the log.
     private const long MaxAgeMilliseconds = TransactionLimits.ClientIdMilliseconds - 60_000;
 
-    // No key reaches this epoch, so a request with it is always refused.
-    private const int MaxEpoch = int.MaxValue - 1;
-
     /// <summary>In a question, true if the cluster would still know of a commit.</summary>
     public bool IsRecent { get; init; }
 
     /// <summary>Reads the key of a transaction; null if it has none.</summary>
     public static RequestedKey? Of(JsonElement request)
     {
-        long? epoch = NumberOf(request, "epoch", MaxEpoch);
+        long? epoch = NumberOf(request, "epoch", IdempotencyKey.MaxEpoch);
         return RequestedTransaction.IdOf(request, Field) is { } text ? new(text, (int)(epoch ?? 0))
             : epoch is null ? null
             : throw Invalid($"An \"epoch\" needs an \"{Field}\".");
@@ -63,7 +60,7 @@ internal sealed record RequestedKey(string Text, int? Epoch)
     }
 
     /// <summary>Returns a request that changes nothing. Its refusal says whether the key is used.</summary>
-    public RequestedTransaction Probe() => new(Id: null, []) { Key = this with { Epoch = MaxEpoch } };
+    public RequestedTransaction Probe() => new(Id: null, []) { Key = this with { Epoch = IdempotencyKey.MaxEpoch } };
 
     /// <summary>Returns the answer for a refused request, given the outcome of its <see cref="Probe"/>.</summary>
     public TransactionAnswer AnswerAfter(TransactionAnswer refusal, TransactionOutcome probe) =>

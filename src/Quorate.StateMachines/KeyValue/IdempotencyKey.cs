@@ -20,6 +20,9 @@ namespace Quorate.StateMachines.KeyValue;
 /// </param>
 public readonly record struct IdempotencyKey(UInt128 Hash, ulong Owner, int? Epoch)
 {
+    /// <summary>No key reaches this epoch, so a part with it only finds out whether the key is used.</summary>
+    public const int MaxEpoch = int.MaxValue - 1;
+
     private const byte Format = 2; // A KvPart begins with 1.
 
     // Outcomes store these sentences.
@@ -72,6 +75,10 @@ public readonly record struct IdempotencyKey(UInt128 Hash, ulong Owner, int? Epo
         part = part[from.Offset..];
         return new(hash, owner, epoch == 0 ? null : epoch - 1);
     }
+
+    /// <summary>True if a part only asks about a key. A full disk must not hide an outcome.</summary>
+    internal static bool IsQuestion(ReadOnlyMemory<byte> part) =>
+        Unwrap(ref part) is { Epoch: null or MaxEpoch } && part.IsEmpty;
 
     /// <summary>The name of its lock. The console shows it without the first letter.</summary>
     internal byte[] LockName() => Encoding.UTF8.GetBytes($"nidempotency key {Hash:x32}");

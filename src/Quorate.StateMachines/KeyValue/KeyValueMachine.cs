@@ -25,7 +25,8 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     private readonly ClusterBooks _cluster = new(catalog ?? Catalog.Base);
     private readonly RemovalSteps _removal = new();
     private readonly ByteWriter _command = new();
-    private readonly TransactionBook _transactions = new();
+    private readonly TransactionBook _transactions =
+        new() { PartNeedsQuota = static part => !IdempotencyKey.IsQuestion(part) };
     private IdempotentParts? _parts;
     private KvMeta? _meta;
     private bool _isMetaWritten = true;
