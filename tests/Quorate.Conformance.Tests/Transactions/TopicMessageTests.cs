@@ -103,14 +103,24 @@ public sealed class TopicMessageTests(MessageServer server) : IClassFixture<Mess
     }
 
     [Fact]
-    public async Task A_consumer_that_chose_a_short_session_is_replaced_before_the_groups_session_ends()
+    public async Task A_consumer_chooses_its_session_unless_the_group_has_a_setting()
     {
-        HttpConsumer killed = await CreateAsync("restart", partitions: 1);
-        await SetSessionAsync("restart", "1800000");
-        await ProduceAsync("restart", ["a"]);
-        for (int i = 0; i < 3; i++) { await killed.NextAsync("'sessionMs':6000"); }
+        await SetSessionAsync("patient", "1800000");
+        HttpConsumer kept = await SuccessorAsync("patient");
+        HttpConsumer replaced = await SuccessorAsync("restart");
 
-        Assert.Equal(["a"], ValuesOf(await OfTopic(server.Endpoint, "kafka", "restart", "restarted").NextAsync()));
+        // The two polls end before the default session of 45 s.
+        JsonNode[] messages = await replaced.ReceiveAsync("'waitMs':20000");
+        Assert.Equal(["a"], ValuesOf(messages is [] ? await replaced.ReceiveAsync("'waitMs':20000") : messages));
+        Assert.Empty(await kept.ReceiveAsync("'waitMs':500"));
+
+        async Task<HttpConsumer> SuccessorAsync(string topic)
+        {
+            HttpConsumer killed = await CreateAsync(topic, partitions: 1);
+            await ProduceAsync(topic, ["a"]);
+            for (int i = 0; i < 3; i++) { await killed.NextAsync("'sessionMs':6000"); }
+            return OfTopic(server.Endpoint, "kafka", topic, "restarted");
+        }
     }
 
     [Fact]

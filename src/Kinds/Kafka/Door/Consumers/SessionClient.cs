@@ -6,6 +6,8 @@ using Quorate.Kafka.Door.Client;
 using Quorate.Kafka.Door.Wire;
 using Quorate.Kafka.Machine;
 using Quorate.Kafka.Machine.Access;
+using Quorate.Kafka.Machine.Groups;
+using Quorate.Kafka.Machine.Topics;
 using Quorate.Replication;
 using Quorate.StateMachines.Common;
 
@@ -19,6 +21,7 @@ internal sealed class SessionClient : KafkaClient, IDisposable
 {
     private readonly KafkaKeyspace _keyspace;
     private readonly KafkaSession _session;
+    private bool _groupHasSessionTimeout;
 
     /// <summary>Creates an anonymous client.</summary>
     public SessionClient(KafkaKeyspace keyspace, MessageCall call)
@@ -37,10 +40,11 @@ internal sealed class SessionClient : KafkaClient, IDisposable
     /// <summary>The error for a keyspace that cannot be read now.</summary>
     public static MessageException NoLeader() => MessageException.Unavailable("The keyspace has no leader.");
 
-    /// <summary>Sets the session timeout of its heartbeats, in milliseconds. Null keeps that of the group.</summary>
+    /// <summary>Sets the session timeout of its heartbeats, unless an operator has set one for the group.</summary>
+    /// <param name="milliseconds">The timeout, or null for the default.</param>
     public void SetSessionTimeout(int? milliseconds) => _session.ConsumerSessionTimeout =
         milliseconds is null || Call.Sender.Level >= FeatureLevel.SixthRelease
-            ? milliseconds
+            ? (_groupHasSessionTimeout ? null : milliseconds)
             : throw new MessageException(400, "not-supported", "The field \"sessionMs\" needs all members upgraded.");
 
     /// <summary>Becomes the request's user, and checks that the user may consume a topic in a group.</summary>
@@ -69,6 +73,10 @@ internal sealed class SessionClient : KafkaClient, IDisposable
         {
             throw new MessageException(404, "topic-not-found", $"The topic '{topic}' does not exist. Create it first.");
         }
+
+        string setting = BrokerSettings.ConsumerSession[GroupSettings.BrokerPrefix.Length..];
+        _groupHasSessionTimeout =
+            GroupSettings.Read(view, group).ContainsKey(setting) || GroupSettings.Inherited(view).ContainsKey(setting);
     }
 
     /// <inheritdoc/>
