@@ -342,4 +342,25 @@ public sealed class DeliveryTests
         _queues.Pass(300);
         Assert.Equal("a1 a2 a3", Receive(9, 300));
     }
+
+    [Fact]
+    public void A_batch_ends_before_a_message_that_was_delivered_before()
+    {
+        string Receive(int time) => _queues.Bodies(ReceiptOperations.Received(
+            _queues.Run(batch => batch.Receive("p", 9, time, repeatsAlone: true))));
+
+        _queues.Run(static batch =>
+        {
+            batch.DeclareQueue("p", Traits.Durable, Table(("x-max-priority", 5)));
+            foreach (string body in "a b".Split(' ')) { Publish(batch, "", "p", body); }
+        });
+        Assert.Equal("a b", Receive(300));
+        _queues.Pass(300);
+        _queues.Run(static batch =>
+        {
+            foreach (string body in "c d".Split(' ')) { Publish(batch, "", "p", body, priority: 5); }
+            Publish(batch, "", "p", "e");
+        });
+        Assert.Equal(["c d", "a", "b", "e"], Enumerable.Range(0, 4).Select(_ => Receive(60_000)));
+    }
 }

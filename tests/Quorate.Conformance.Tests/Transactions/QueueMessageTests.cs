@@ -41,6 +41,19 @@ public sealed class QueueMessageTests(MessageServer server) : IClassFixture<Mess
     }
 
     [Fact]
+    public async Task A_message_that_was_delivered_before_comes_alone()
+    {
+        await ImportAsync($"'queues':[{Queue("crashed")}]");
+        HttpConsumer consumer = Of("crashed");
+        await consumer.WriteAsync("['publish','','crashed','a']", "['publish','','crashed','b']");
+        Assert.Equal(["a", "b"], ValuesOf(await consumer.NextAsync("'max':5,'visibilitySeconds':1")));
+
+        JsonNode first = Assert.Single(await consumer.NextAsync($"'max':5,{Hidden}"));
+        JsonNode second = Assert.Single(await consumer.NextAsync($"'max':5,{Hidden}"));
+        Assert.Equal((2, 2), ((int)first["deliveries"]!, (int)second["deliveries"]!));
+    }
+
+    [Fact]
     public async Task A_rejected_message_gets_a_queue_from_which_a_redrive_returns_it()
     {
         await ImportAsync($"'queues':[{Queue("plain")}]");

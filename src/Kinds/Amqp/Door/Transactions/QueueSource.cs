@@ -73,6 +73,7 @@ internal sealed class QueueSource(Func<string, QueueKeyspace> keyspaceOf) : IMes
         (MessageRequest request, QueueKeyspace keyspace) = (queue.Call.Request, queue.Keyspace);
         (int max, TimeSpan wait) = (request.Max ?? 1, request.Wait);
         int? seconds = request.Number("visibilitySeconds", 1, QueueAttributes.MaxVisibility);
+        bool repeatsAlone = queue.Call.Sender.Level >= FeatureLevel.SixthRelease;
         long began = keyspace.Scheduler.GetTimestamp();
         while (true)
         {
@@ -103,7 +104,8 @@ internal sealed class QueueSource(Func<string, QueueKeyspace> keyspaceOf) : IMes
         }
 
         async ValueTask<List<Entry>> TakeAsync() => ReceiptOperations.Received(await queue
-            .RunAsync(batch => batch.Receive(queue.Name, max, 1000L * seconds!.Value)).ConfigureAwait(false));
+            .RunAsync(batch => batch.Receive(queue.Name, max, 1000L * seconds!.Value, repeatsAlone))
+            .ConfigureAwait(false));
     }
 
     private static ReceivedMessage? MessageOf(QueueCall queue, IReadView view, Entry entry, int seconds)

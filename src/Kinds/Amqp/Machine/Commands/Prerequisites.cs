@@ -24,7 +24,7 @@ internal static class Prerequisites
                 _ = (from.VarInt(), from.VarInt(), from.Name());
                 return TryFinish(state, Queue(state, ref from));
             case Op.CheckQueue or Op.DeclareQueue or Op.CreateQueue or Op.DeleteQueue or Op.Purge or Op.Get
-                or Op.Receive or Op.ReceiveMessages or Op.ChangeDeadline or Op.RejectReceived:
+                or Op.Receive or Op.ReceiveBatch or Op.ReceiveMessages or Op.ChangeDeadline or Op.RejectReceived:
                 return TryFinish(state, Queue(state, ref from));
             case Op.DeleteReceived:
                 return Queue(state, ref from) is not { } source || state.CatchUp.TryFinishForReceipt(source);

@@ -9,9 +9,14 @@ public static class ReceiptOperations
     private const long TimeToRead = 250; // The milliseconds in which the door opens its view of the bodies.
 
     /// <summary>Takes ready messages for some milliseconds. <see cref="Received"/> reads the result.</summary>
-    public static void Receive(this BatchWriter batch, string queue, int most, long milliseconds)
+    /// <remarks>
+    /// With <paramref name="repeatsAlone"/>, a message that was delivered before comes alone, so that a crash of its
+    /// consumer counts for no other. That needs <see cref="FeatureLevel.SixthRelease"/>.
+    /// </remarks>
+    public static void Receive(
+        this BatchWriter batch, string queue, int most, long milliseconds, bool repeatsAlone = false)
     {
-        ByteWriter to = batch.Add(Op.Receive);
+        ByteWriter to = batch.Add(repeatsAlone ? Op.ReceiveBatch : Op.Receive);
         to.Text(queue);
         to.Numbers(most, milliseconds);
     }
@@ -55,15 +60,16 @@ public static class ReceiptOperations
         to.VarInt(milliseconds);
     }
 
-    internal static OpResult Receive(QueueState state, ref ByteReader from)
+    internal static OpResult Receive(QueueState state, ref ByteReader from, bool repeatsAlone)
     {
         (string name, int most, long milliseconds) = (from.CleanName(), from.VarInt32(), from.VarInt());
         if (!from.AtEnd || most is < 1 or > 1000 || !IsDuration(milliseconds)) { return Refusals.Malformed; }
         return Guards.FindQueue(state, name, Need.Read, out LiveQueue queue)
-            ?? Receive(state, queue, most, milliseconds);
+            ?? Receive(state, queue, most, milliseconds, repeatsAlone);
     }
 
-    internal static OpResult Receive(QueueState state, LiveQueue queue, int most, long milliseconds)
+    internal static OpResult Receive(
+        QueueState state, LiveQueue queue, int most, long milliseconds, bool repeatsAlone = false)
     {
         if (QueueTypeRules.CheckGet(state, queue) is { } locked) { return locked; }
         state.Topology.Use(queue);
@@ -72,8 +78,10 @@ public static class ReceiptOperations
         long deadline = state.Clock + Math.Max(milliseconds, TimeToRead);
         for (long bytes = 0; taken.Count < most && bytes < QueueLimits.UnsentBytes; bytes += taken[^1].Size)
         {
-            Entry? next = taken is [.., { Group: { } group }] ? state.Groups.TakeNext(queue, group) : null;
-            if ((next ?? state.Dispatcher.ExtractFirst(queue, out isCutShort)) is not { } entry) { break; }
+            bool mustBeNew = repeatsAlone && taken.Count > 0;
+            if (mustBeNew && taken[0].Deliveries > 1) { break; }
+            Entry? next = taken is [.., { Group: { } group }] ? state.Groups.TakeNext(queue, group, mustBeNew) : null;
+            if ((next ?? state.Dispatcher.ExtractFirst(queue, out isCutShort, mustBeNew)) is not { } entry) { break; }
             if (entry.FirstReceived == 0) { entry = entry with { FirstReceived = state.Now }; }
             taken.Add(state.Dispatcher.Take(queue, entry, queue.Id, 0, deadline));
         }

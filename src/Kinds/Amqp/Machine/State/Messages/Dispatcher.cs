@@ -96,12 +96,13 @@ internal sealed class Dispatcher(QueueState state)
     /// <summary>Takes the first ready message out of a queue, for a client that asks for one.</summary>
     /// <param name="queue">The queue.</param>
     /// <param name="isCutShort">True if the budget has ended among expired messages, which others may follow.</param>
-    public Entry? ExtractFirst(LiveQueue queue, out bool isCutShort)
+    /// <param name="mustBeNew">True if a message that was delivered before must stay.</param>
+    public Entry? ExtractFirst(LiveQueue queue, out bool isCutShort, bool mustBeNew = false)
     {
         isCutShort = false;
         while (queue.Counts.Ready > 0 && (!IsExhausted || state.IsFifthRelease))
         {
-            if (Next(queue) is not { } entry) { break; }
+            if (Next(queue) is not { } entry || (mustBeNew && entry.Deliveries > 0)) { break; }
             if (!state.Backlog.IsExpired(entry))
             {
                 state.Backlog.Extract(queue, entry);

@@ -27,9 +27,10 @@ internal sealed class GroupBook(QueueState state)
     public void TakeFirst(LiveQueue queue, string group) => Write(queue.Id, group, new(1, 0));
 
     /// <summary>Takes the next message of a group out, for the client that has just taken the one before.</summary>
-    public Entry? TakeNext(LiveQueue queue, string group)
+    public Entry? TakeNext(LiveQueue queue, string group, bool mustBeNew)
     {
         if (FirstBlocked(queue, group) is not { } entry || state.Backlog.IsExpired(entry)) { return null; }
+        if (mustBeNew && entry.Deliveries > 0) { return null; }
         state.Store.Delete(BlockedKey(queue, entry));
         state.Backlog.Count(queue, entry, -1);
         Write(queue.Id, group, new(Read(queue.Id, group).Out + 1, 0));
