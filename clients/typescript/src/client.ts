@@ -186,11 +186,14 @@ limitArguments(Client.prototype, {
 });
 
 function checkNesting({ independent }: TransactionOptions): void {
-  if (Run.isInCallback && independent !== true) {
-    throw new NestedTransactionError(
+  const run = Run.enclosing;
+  if (run && independent !== true) {
+    const error = new NestedTransactionError(
       "A transaction or a consumer cannot start inside a callback, because it would commit in each run and survive " +
         "an abort. Use the callback's own transaction, or pass { independent: true }.",
     );
+    run.fail(error);
+    throw error;
   }
 }
 

@@ -121,7 +121,7 @@ export class Consumer<M extends Message> {
       const first = rest[0]!;
       const batch = this.#nextBatch(rest);
 
-      // A crash also counts for all messages of a queue that were received behind the one that caused it.
+      // A queue repeats a message alone. In release 5, those behind it share its deliveries.
       const isBlamed = first.deliveries > this.#deliveryLimit && ("topic" in this.source || rest === messages);
       const outcome = isBlamed ? await this.#reject(first, crashOf(first)) : await this.#settle(batch);
       if (outcome === "settled") {

@@ -1,9 +1,5 @@
 // Finds concurrent work in a callback whose result may be that of no serial order.
-//
-// JavaScript does not name the pieces of concurrent work, but the asynchronous context carries a piece's last step
-// across an await. The steps therefore form a tree, and the path from a step to the root is its lineage. A lineage
-// lacks the later steps of an awaited function. It includes the first steps of the pieces that began just before.
-import { afterTurn } from "./turns.js";
+import { extend, isWithin, Lineage, settleAt } from "./lineage.js";
 
 /** How a step uses a key. A change, such as an increment, builds on the value. An overwrite replaces it. */
 export interface Access {
@@ -17,118 +13,97 @@ export interface Access {
   value?: unknown;
 }
 
-export interface Step {
-  readonly parent: Step | undefined;
-  readonly accesses: readonly Access[];
-  /** Steps with no await between them share a stretch. */
-  readonly stretch: object;
-  /** How often the lineage has waited for something other than a read. */
-  readonly waits: number;
-  /** The number of steps that had taken effect when this one began. */
-  readonly began: number;
-  /** The lineage has probably awaited this many of the first steps, because it continued right after another one. */
-  readonly awaited: number;
-  /** Its place among the steps that have taken effect. A read takes effect when the callback gets its answer. */
-  time: number;
+class Step {
+  readonly lineage: Lineage<Step>;
+  readonly #followers: Step[] = [];
+  #compared: number;
+
+  /** `time` is its place among the steps that have taken effect. */
+  constructor(
+    readonly accesses: readonly Access[],
+    time: number,
+    lineageOf: (step: Step) => Lineage<Step>,
+  ) {
+    [this.lineage, this.#compared] = [lineageOf(this), time + 1];
+  }
+
+  /** Returns the later steps that conflict with it. */
+  followersIn(done: readonly Step[]): readonly Step[] {
+    for (; this.#compared < done.length; this.#compared++) {
+      if (conflictOf(this, done[this.#compared]!)) {
+        this.#followers.push(done[this.#compared]!);
+      }
+    }
+    return this.#followers;
+  }
 }
 
-interface Turn {
-  /** True if it began with the answer to a read. */
-  answers: boolean;
-  last?: Step;
-}
-
+/**
+ * A step takes effect when the callback writes, or gets the answer to a read. The methods return the access that
+ * concurrent work has disturbed, if there is one. They ignore a step for which a library has lost the context.
+ */
 export class History {
+  readonly root = new Lineage<Step>();
   readonly #done: Step[] = [];
-  #turn: Turn | undefined;
-  #stretch: object | undefined;
+  #isSequential = true; // Each step has had the one before it in its lineage.
 
-  /** Creates a step, or without a parent the root. */
-  begin(parent: Step | undefined, accesses: readonly Access[]): Step {
-    if (!this.#stretch) {
-      this.#stretch = {};
-      void Promise.resolve().then(() => (this.#stretch = undefined));
-    }
-    const [turn, stretch] = [this.#currentTurn(), this.#stretch];
-    const waits = parent ? parent.waits + Number(parent.stretch !== stretch && !turn.answers) : 0;
-    const began = this.#done.length;
-    const follows = turn.last && turn.last !== parent && !lineageOf(parent).includes(turn.last);
-    const awaited = follows ? began : (parent?.awaited ?? 0);
-    return { parent, accesses, stretch, waits, began, awaited, time: Infinity };
+  write(accesses: readonly Access[]): Access | undefined {
+    return isWithin(this.root)
+      ? this.#apply(new Step(accesses, this.#done.length, (step) => extend([step])))
+      : undefined;
   }
 
-  /** Records that a step takes effect now. Returns the access that concurrent work has disturbed, if there is one. */
-  apply(step: Step): Access | undefined {
-    const disturbed = this.#overtaken(step) ?? this.#interleaved(step) ?? this.#outdated(step);
-    step.time = this.#done.push(step) - 1;
-    const turn = this.#currentTurn();
-    turn.last = step;
-    turn.answers ||= step.accesses.some(isRead);
-    return disturbed;
-  }
+  /** Returns the function to call when the read's promise has settled. */
+  beginRead(accesses: readonly Access[]): (promise: object) => Access | undefined {
+    const [call, began] = [isWithin(this.root) && extend<Step>([]), this.#done.length];
+    return (promise) => {
+      if (call) {
+        const step = new Step(accesses, this.#done.length, (own) => new Lineage(call, [own]));
+        settleAt(promise, step.lineage);
 
-  #currentTurn(): Turn {
-    if (!this.#turn) {
-      this.#turn = { answers: false };
-      afterTurn(() => (this.#turn = undefined));
-    }
-    return this.#turn;
-  }
-
-  /** Looks for a write that followed this read at once. The program may want the value before it, or after it. */
-  #overtaken(step: Step): Access | undefined {
-    const write = this.#done.slice(step.began).find((one) => one.stretch === step.stretch && conflictOf(step, one));
-    return write && conflictOf(step, write);
-  }
-
-  /** Looks for a step of another piece that conflicts with an earlier step of this piece. */
-  #interleaved(step: Step): Access | undefined {
-    const { time = 0, began } = step.parent ?? {};
-    const others = this.#done.slice(time === Infinity ? began : time + 1); // The parent has checked the earlier ones.
-    const lineage = others.length > 0 ? lineageOf(step) : [];
-    const places = new Map(lineage.map((one, place) => [one, place]));
-    for (const other of others.filter((one) => !places.has(one))) {
-      let branch = other;
-      while (!places.has(branch.parent!)) {
-        branch = branch.parent!;
+        // If a write has followed the call at once, the program may want the value before it, or after it.
+        const later = this.#done.slice(began);
+        const write = later.find((one) => one.lineage.stretch === call.stretch && conflictOf(step, one));
+        return write ? conflictOf(step, write) : this.#apply(step);
       }
-      // The steps before the fork belong to both pieces, unless the other piece began in their stretch.
-      const fork = places.get(branch.parent!)!;
-      for (const [place, own] of lineage.entries()) {
-        if (place >= fork && own.stretch !== branch.stretch) {
-          break;
-        }
-        const access = own.time < other.time && conflictOf(own, other);
-        if (access) {
-          return access;
-        }
-      }
-    }
-    return undefined;
+    };
   }
 
-  /**
-   * Covers the pieces that begin with a wait, which look like functions that this piece has awaited. A write is refused
-   * only if it conflicts with such work, and that work has also changed what this piece had read.
-   */
-  #outdated(step: Step): Access | undefined {
-    const late = this.#done.slice(step.awaited).filter((other) => other.waits > 0);
-    if (late.length === 0 || step.accesses.every(isRead)) {
+  /** Looks for a step of concurrent work that conflicts with an earlier step of this piece. */
+  #apply(step: Step): Access | undefined {
+    const previous = this.#done.at(-1);
+    this.#done.push(step);
+    this.#isSequential &&= !previous || step.lineage.has(previous);
+    if (this.#isSequential) {
       return undefined;
     }
-    const lineage = new Set(lineageOf(step));
-    const others = late.filter((other) => !lineage.has(other));
-    if (!others.some((other) => conflictOf(step, other))) {
-      return undefined;
+    const past = new Map<Step, Lineage<Step>>(); // Each step, and the link at which this piece has learned of it
+    for (let link: Lineage<Step> | undefined = step.lineage; link; link = link.parent) {
+      link.steps.forEach((one) => past.set(one, link));
     }
-    for (const other of others) {
-      const read = [...lineage].find((own) => own.accesses.some(isRead) && conflictOf(own, other));
-      if (read && read.time < other.time && read.waits < other.waits) {
-        return conflictOf(read, other);
+    for (const [own, link] of past) {
+      const followers = own.followersIn(this.#done);
+      const others = past.size < this.#done.length ? followers.filter((one) => !past.has(one)) : [];
+
+      // A piece may have awaited the work that has outdated its read, for example through a lock.
+      const [first] = followers;
+      if (first && past.get(first) !== link && own.accesses.some(isRead) && followers.at(-1) === step) {
+        others.push(first);
+      }
+      const other = others.find((one) => !isShared(link, step.lineage, one.lineage));
+      if (other) {
+        return conflictOf(own, other);
       }
     }
-    return undefined;
   }
+}
+
+/**
+ * True if a link of one piece belongs to the work that has also started the other piece. A piece inherits what its
+ * elder sibling has written before its first await, so a write just before the other's first call does not count.
+ */
+function isShared(link: Lineage<Step>, own: Lineage<Step>, other: Lineage<Step>): boolean {
+  return link.after(other).length === 0 && (!link.stretch || link.stretch !== other.after(own).at(-1)?.stretch);
 }
 
 function isRead({ kind }: Access): boolean {
@@ -137,14 +112,6 @@ function isRead({ kind }: Access): boolean {
 
 function conflictOf(step: Step, other: Step): Access | undefined {
   return step.accesses.find((one) => other.accesses.some((its) => conflict(one, its)));
-}
-
-function lineageOf(step: Step | undefined): Step[] {
-  const lineage = [];
-  for (let one = step; one; one = one.parent) {
-    lineage.push(one);
-  }
-  return lineage;
 }
 
 function conflict(left: Access, right: Access): boolean {

@@ -13,7 +13,7 @@ export * from "./errors.js";
 export type { EtcdCondition, EtcdPart } from "./etcd.js";
 export type { KafkaPart, NewRecord, RecordPosition } from "./kafka.js";
 export type { Message, QueueMessage, TopicRecord } from "./messages.js";
-export type { Pending } from "./pending.js";
+export type { Pending, Write } from "./pending.js";
 export type { PublishOptions, QueuePart, TopicMessageOptions } from "./queues.js";
 export type { RedisPart, Reply } from "./redis.js";
 export type { Transaction } from "./transaction.js";

@@ -11,6 +11,11 @@ export interface Pending<T> {
   toString(): string;
 }
 
+/** What a write returns. Its `then` makes TypeScript refuse `if (write)`, as it refuses the test of a promise. */
+export interface Write<T> extends Pending<T> {
+  then(resolve: (result: Pending<T>) => unknown): void;
+}
+
 const TOO_EARLY = "A write has no result before the commit. To decide on a value, read it before you write.";
 
 /**
@@ -22,7 +27,7 @@ export function pending<T>(
   operation: Operation,
   convert: (result: never) => T,
   { mayBeAwaited = false } = {},
-): Pending<T> {
+): Write<T> {
   let isResolving = false;
   const result: Pending<T> = {
     get hasValue() {
@@ -64,5 +69,5 @@ export function pending<T>(
       throw new PendingResultError(TOO_EARLY);
     },
   });
-  return guarded;
+  return guarded as Write<T>;
 }

@@ -1,7 +1,7 @@
 import { isUint8Array } from "node:util/types";
 import { checkOptions } from "./arguments.js";
 import { guard, Part } from "./part.js";
-import { pending, type Pending } from "./pending.js";
+import { pending, type Write } from "./pending.js";
 import { encode, mapValues, type Value } from "./values.js";
 
 export interface PublishOptions {
@@ -42,7 +42,7 @@ export class QueuePart extends Part {
    * Publishes a message, and results in the number of queues that got it. The exchange "" routes to the queue that the
    * routing key names.
    */
-  publish(exchange: string, routingKey: string, body: Value, options: PublishOptions = {}): Pending<number> {
+  publish(exchange: string, routingKey: string, body: Value, options: PublishOptions = {}): Write<number> {
     checkOptions(options, ...PUBLISH_OPTIONS);
     const { headers, expirationMs, ...others } = options;
     const all = {
@@ -55,7 +55,7 @@ export class QueuePart extends Part {
   }
 
   /** Publishes to the SNS topic with this name or ARN, and results in the number of queues that got the message. */
-  publishToTopic(topic: string, message: string, options: TopicMessageOptions = {}): Pending<number> {
+  publishToTopic(topic: string, message: string, options: TopicMessageOptions = {}): Write<number> {
     checkOptions(options, "subject", "attributes", "group", "deduplicationId");
     const all = { ...options, attributes: options.attributes && mapValues(options.attributes, attributeOf) };
     const operation = this.draft.write(["publishToTopic", topic, encode(message), all]);

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { checkOptions } from "./arguments.js";
 import { QuorateError } from "./errors.js";
 import { guard, Part } from "./part.js";
-import { pending, type Pending } from "./pending.js";
+import { pending, type Write } from "./pending.js";
 import { accessesOfRead, accessesOfWrite, type RawReply, READS, RedisWrites } from "./redis-writes.js";
 import { bytesOf, decode, encode, type Encoded, entriesOf, type Integer, textOf, type Value } from "./values.js";
 
@@ -26,7 +26,7 @@ export class RedisPart extends Part {
   }
 
   /** Runs any command at the commit. */
-  execute(command: string, ...args: Value[]): Pending<Reply> {
+  execute(command: string, ...args: Value[]): Write<Reply> {
     return this.#write(replyOf, command, ...args);
   }
 
@@ -86,52 +86,52 @@ export class RedisPart extends Part {
   }
 
   /** Deletes the keys, and results in true if any of them existed. */
-  del(key: Value, ...others: Value[]): Pending<boolean> {
+  del(key: Value, ...others: Value[]): Write<boolean> {
     return this.#write(Boolean, "DEL", key, ...others);
   }
 
-  expire(key: Value, seconds: Integer): Pending<boolean> {
+  expire(key: Value, seconds: Integer): Write<boolean> {
     return this.#write(Boolean, "EXPIRE", key, seconds);
   }
 
-  incrBy(key: Value, amount: Integer): Pending<bigint> {
+  incrBy(key: Value, amount: Integer): Write<bigint> {
     return this.#write(BigInt, "INCRBY", key, amount);
   }
 
-  hSet(key: Value, fields: Readonly<Record<string, Value>>): Pending<number> {
+  hSet(key: Value, fields: Readonly<Record<string, Value>>): Write<number> {
     return this.#write(Number, "HSET", key, ...entriesOf(fields).flat());
   }
 
-  hDel(key: Value, ...fields: Value[]): Pending<number> {
+  hDel(key: Value, ...fields: Value[]): Write<number> {
     return this.#write(Number, "HDEL", key, ...fields);
   }
 
-  hIncrBy(key: Value, field: Value, amount: Integer): Pending<bigint> {
+  hIncrBy(key: Value, field: Value, amount: Integer): Write<bigint> {
     return this.#write(BigInt, "HINCRBY", key, field, amount);
   }
 
-  lPush(key: Value, ...values: Value[]): Pending<number> {
+  lPush(key: Value, ...values: Value[]): Write<number> {
     return this.#write(Number, "LPUSH", key, ...values);
   }
 
-  rPush(key: Value, ...values: Value[]): Pending<number> {
+  rPush(key: Value, ...values: Value[]): Write<number> {
     return this.#write(Number, "RPUSH", key, ...values);
   }
 
-  sAdd(key: Value, ...members: Value[]): Pending<number> {
+  sAdd(key: Value, ...members: Value[]): Write<number> {
     return this.#write(Number, "SADD", key, ...members);
   }
 
-  sRem(key: Value, ...members: Value[]): Pending<number> {
+  sRem(key: Value, ...members: Value[]): Write<number> {
     return this.#write(Number, "SREM", key, ...members);
   }
 
-  zAdd(key: Value, entry: { score: number; member: Value }): Pending<number> {
+  zAdd(key: Value, entry: { score: number; member: Value }): Write<number> {
     checkOptions(entry, "score", "member");
     return this.#write(Number, "ZADD", key, String(entry.score), entry.member);
   }
 
-  zRem(key: Value, ...members: Value[]): Pending<number> {
+  zRem(key: Value, ...members: Value[]): Write<number> {
     return this.#write(Number, "ZREM", key, ...members);
   }
 
@@ -154,7 +154,7 @@ export class RedisPart extends Part {
     });
   }
 
-  #write<T>(convert: (reply: never) => T, command: string, ...args: Value[]): Pending<T> {
+  #write<T>(convert: (reply: never) => T, command: string, ...args: Value[]): Write<T> {
     const [name, words] = [command.toUpperCase(), args.map(encode)];
     const operation = this.draft.write([name, ...words], accessesOfWrite(this.draft.keyspace, name, words));
     this.#writes.add(name, words);

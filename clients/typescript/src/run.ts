@@ -2,7 +2,8 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { setMaxListeners } from "node:events";
 import { setImmediate } from "node:timers/promises";
 import { ConcurrentUseError, QuorateError } from "./errors.js";
-import { type Access, History, type Step } from "./history.js";
+import { type Access, History } from "./history.js";
+import { Lineage, runAt, startFollowing, stopFollowing } from "./lineage.js";
 import type { Answer, Transport } from "./transport.js";
 import { handleRejections } from "./turns.js";
 
@@ -18,15 +19,13 @@ interface OpenRead {
   reject: (error: unknown) => void;
 }
 
-const context = new AsyncLocalStorage<{ run: Run; step: Step }>();
+const context = new AsyncLocalStorage<Run>();
 
 /**
  * One run of a callback. It sends reads in parallel, but hands out one answer in each turn of the event loop. The reads
  * that follow from an answer come first, so pieces of work that wait only for the transaction run one after the other.
  */
 export class Run {
-  /** True once the callback has ended. */
-  isClosed = false;
   /** The first error that keeps this run from committing, even if the callback catches it. */
   failure: { error: unknown } | undefined;
   onLateUse: (() => void) | undefined;
@@ -43,9 +42,15 @@ export class Run {
     setMaxListeners(0, this.#failed.signal);
   }
 
-  /** True in a callback that has not ended, and in all work that it has started. */
-  static get isInCallback(): boolean {
-    return context.getStore()?.run.isClosed === false;
+  /** The run of the callback that has started the present work, unless that callback has ended. */
+  static get enclosing(): Run | undefined {
+    const run = context.getStore();
+    return run?.isClosed ? undefined : run;
+  }
+
+  /** True once the callback has ended. */
+  get isClosed(): boolean {
+    return this.#history.root.hasEnded;
   }
 
   get hasOpenReads(): boolean {
@@ -53,7 +58,14 @@ export class Run {
   }
 
   enter<T>(callback: () => T): T {
-    return context.run({ run: this, step: this.#history.begin(undefined, []) }, callback);
+    startFollowing();
+    return runAt(this.#history.root, () => context.run(this, callback));
+  }
+
+  close(): void {
+    if (!this.isClosed) {
+      stopFollowing(this.#history.root);
+    }
   }
 
   /** Makes the run fail with this error, unless it has failed before. Its reads fail, and its writes have no effect. */
@@ -64,7 +76,7 @@ export class Run {
       this.#reads.splice(0).forEach((read) => read.reject(error));
     }
     // The caller gets the failure. It must not also end the process through a piece of work that nothing awaits.
-    handleRejections(() => context.getStore()?.run === this);
+    handleRejections(() => context.getStore() === this);
   }
 
   checkOpen(): void {
@@ -86,27 +98,28 @@ export class Run {
       throw this.failure.error;
     }
     const arrived = Promise.allSettled([request()]);
-    const step = this.#begin(accesses);
-    return new Promise((resolve, reject) => {
+    const endRead = this.#history.beginRead(accesses);
+    const promise = new Promise<T>((resolve, reject) => {
       const answer = () => {
         try {
           resolve(evaluate());
         } catch (error) {
           reject(error);
         }
-        this.#apply(step);
+        this.#refuse(endRead(promise));
       };
       this.#reads.splice(this.#newReads++, 0, { arrived, answer, reject });
       if (!this.#isAnswering) {
-        void this.#answerReads();
+        void runAt(new Lineage(), () => this.#answerReads()); // The loop belongs to no piece of the callback.
       }
     });
+    return promise;
   }
 
   noteWrite(accesses: readonly Access[]): void {
     this.checkOpen();
     if (!this.failure) {
-      this.#apply(this.#begin(accesses));
+      this.#refuse(this.#history.write(accesses));
     }
   }
 
@@ -116,24 +129,12 @@ export class Run {
     return this.transport.post("/v1/transactions", { parts }, options);
   }
 
-  /** Returns nothing if a library has lost the context, because the step's place in the history is then unknown. */
-  #begin(accesses: readonly Access[]): Step | undefined {
-    const current = context.getStore();
-    if (current?.run !== this) {
-      return undefined;
-    }
-    const step = this.#history.begin(current.step, accesses);
-    context.enterWith({ run: this, step });
-    return step;
-  }
-
-  #apply(step: Step | undefined): void {
-    const access = step && this.#history.apply(step);
+  #refuse(access: Access | undefined): void {
     if (access) {
       this.fail(
         new ConcurrentUseError(
           `Concurrent work in one callback used ${access.key} in the keyspace ${access.keyspace}, and a write could ` +
-            "be lost, so nothing changed. Run the pieces one after the other, and read the key again in each.",
+            "be lost, so nothing changed. Run the pieces one after the other.",
         ),
       );
     }

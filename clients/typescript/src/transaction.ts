@@ -200,7 +200,7 @@ export class Transaction {
     return new Promise((resolve) => {
       const close = () => {
         signal?.removeEventListener("abort", cancel);
-        run.isClosed = true;
+        run.close();
       };
       const fail = (error: unknown) => {
         close();

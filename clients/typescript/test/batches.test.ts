@@ -59,7 +59,9 @@ async function source(t: TestContext, kind: Kind, count: number, { poison = -1, 
     } else if (deliveries.size === 0) {
       stop.abort();
     }
-    const messages = path.endsWith("receive") ? [...deliveries.keys()].slice(0, body.max).map(messageOf) : [];
+    const repeated = kind === "queue" ? [...deliveries.values()].findIndex((count) => count > 0) : -1;
+    const max = repeated < 0 ? body.max : Math.min(body.max, Math.max(1, repeated)); // A repeated message comes alone.
+    const messages = path.endsWith("receive") ? [...deliveries.keys()].slice(0, max).map(messageOf) : [];
     return [200, JSON.stringify({ messages, deadLetters: "dead" })];
   });
 

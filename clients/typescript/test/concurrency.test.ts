@@ -10,7 +10,12 @@ const SEEDS = Number(process.env.TEST_SEEDS ?? 60);
 const KEYS = ["a", "b", "c"];
 
 /** A write stores its piece's name and all that the piece has read, so each order has its own result. */
-type Step = { do: "read" | "write"; key: string } | { do: "wait"; turns: number } | { do: "abort" };
+interface Step {
+  do: "read" | "load" | "write" | "save" | "wait" | "abort";
+  key: string;
+  turns: number;
+}
+
 type State = Record<string, string>;
 type Callback = (tx: quorate.Transaction) => unknown;
 
@@ -45,6 +50,21 @@ async function store(t: TestContext) {
   };
 }
 
+/** Reads in a function of its own, which may wait before and after that, and may read beside other work. */
+async function load(tx: quorate.Transaction, { key, turns }: Step): Promise<unknown> {
+  await wait(turns % 3);
+  const read = tx.redis().get(key);
+  const value = turns % 2 === 0 ? await read : (await Promise.all([read, null, tx.redis().get("other")]))[0];
+  await wait(turns % 5);
+  return value;
+}
+
+async function save(tx: quorate.Transaction, { key, turns }: Step, value: string): Promise<void> {
+  await wait(turns % 3);
+  tx.redis().set(key, value);
+  await wait(turns % 5);
+}
+
 async function perform(tx: quorate.Transaction, steps: Step[], name: number): Promise<void> {
   const seen: unknown[] = [];
   for (const step of steps) {
@@ -52,6 +72,10 @@ async function perform(tx: quorate.Transaction, steps: Step[], name: number): Pr
       seen.push(await tx.redis().get(step.key));
     } else if (step.do === "write") {
       tx.redis().set(step.key, `${name}(${seen.join()})`);
+    } else if (step.do === "load") {
+      seen.push(await load(tx, step));
+    } else if (step.do === "save") {
+      await save(tx, step, `${name}(${seen.join()})`);
     } else if (step.do === "wait") {
       await wait(step.turns);
     } else {
@@ -65,9 +89,9 @@ function serialResult(pieces: Step[][], order: number[]): State {
   for (const name of order) {
     const seen: string[] = [];
     for (const step of pieces[name]!) {
-      if (step.do === "read") {
+      if (step.do === "read" || step.do === "load") {
         seen.push(state[step.key] ?? "10");
-      } else if (step.do === "write") {
+      } else if (step.do === "write" || step.do === "save") {
         state[step.key] = `${name}(${seen.join()})`;
       }
     }
@@ -108,6 +132,11 @@ const shapes: Record<string, Parameters<typeof piecesOf>[1]> = {
   "wait first": (random) => ["wait", ...some(random, "read", "write", "wait"), "wait", "write"],
   "may wait before they read, and before they write": (random) =>
     (["wait", "read", "wait", "write"] as const).filter((action) => action !== "wait" || random(2) === 0),
+  "read and write in other functions": (random) => [
+    ...some(random, "load", "load", "read", "wait"),
+    ...some(random, "load", "save", "write", "wait"),
+    "save",
+  ],
 };
 for (const [name, shape] of Object.entries(shapes)) {
   test(`pieces that ${name} have a serial result or fail`, async (t) => {
@@ -135,9 +164,8 @@ test("functions that are awaited one after the other are not refused", async (t)
   const run = await store(t);
   for (let seed = 0; seed < SEEDS; seed++) {
     const pieces = piecesOf(seed, (random) => [
-      ...some(random, "read", "write"),
-      ...some(random, "read", "write", "wait"),
-      "write",
+      ...some(random, "read", "write", "load", "save", "wait"),
+      ...some(random, "read", "write", "load", "save", "wait"),
     ]);
     const result = await run(async (tx) => {
       for (const [name, steps] of pieces.entries()) {
@@ -164,6 +192,13 @@ test("ordinary concurrent work commits", async (t) => {
     tx.redis().set("a", `${await tx.redis().get("a")} left`);
   };
   assert.deepEqual(await run(prepared), { a: "13 left" });
+  const awaitedInTurn: Callback = async (tx) => {
+    for (const piece of [sell(tx, 3), sell(tx, 4)]) {
+      await piece;
+    }
+    await sell(tx, 1);
+  };
+  assert.deepEqual(await run(awaitedInTurn), { a: "2" });
   const afterWaits: Callback = (tx) => Promise.all([3, 4].map((count) => wait(9 - count).then(() => sell(tx, count))));
   assert.deepEqual(await run(afterWaits), { a: "3" });
   const counting: Callback = (tx) =>
@@ -173,6 +208,22 @@ test("ordinary concurrent work commits", async (t) => {
       tx.redis().incrBy("n", 1);
     }));
   assert.deepEqual(await run(counting), { n: "1" });
+});
+
+test("pieces that wait can change their own keys, and the callback can use all keys before and after", async (t) => {
+  const run = await store(t);
+  for (let seed = 0; seed < SEEDS; seed++) {
+    const around = piecesOf(seed, (random) => some(random, "read", "write", "load", "save"));
+    const own = piecesOf(seed, (random) => [...some(random, "read", "load", "wait"), ...some(random, "write", "save")])
+      .map((steps, i) => steps.map((step) => ({ ...step, key: KEYS[i]! })));
+    const result = await run(async (tx) => {
+      for (const steps of around) {
+        await perform(tx, steps, 0);
+        await together(own)(tx);
+      }
+    });
+    assert.ok(!(result instanceof Error), `seed ${seed}: ${result}`);
+  }
 });
 
 test("a write of a key whose read is open is refused", async (t) => {
@@ -193,6 +244,18 @@ test("a piece that begins with a wait cannot lose its write", async (t) => {
     await Promise.all([slow, (sold = wait(1).then(() => sell(tx, 4)))]);
   });
   assert.ok(result instanceof quorate.ConcurrentUseError);
+});
+
+test("a lock that begins after the read cannot hide a lost write", async (t) => {
+  const run = await store(t);
+  for (const waits of [[1, 30], [30, 1]]) {
+    let lock = Promise.resolve();
+    const result = await run((tx) => Promise.all(waits.map(async (turns) => {
+      const [stock] = await Promise.all([tx.redis().get("a"), wait(turns + 20)]);
+      await (lock = lock.then(() => tx.redis().set("a", Number(stock) - turns)));
+    })));
+    assert.ok(result instanceof quorate.ConcurrentUseError);
+  }
 });
 
 // The test runner fails on an unhandled rejection.

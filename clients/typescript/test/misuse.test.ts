@@ -38,6 +38,20 @@ test("the result of a write cannot pass for a value", async (t) => {
   assert.deepEqual(requests, []);
 });
 
+test("TypeScript refuses the test of a write's result", async (t) => {
+  const { client } = await member(t);
+  const result: quorate.Pending<number> = await client.transaction(async (tx) => {
+    const added = tx.redis().sAdd("s", "m");
+    // @ts-expect-error The condition is always true.
+    if (tx.redis().sAdd("s", "n")) {
+      // @ts-expect-error The types have no overlap.
+      assert.ok(added !== 0);
+    }
+    return added;
+  });
+  assert.equal(result.value, 1);
+});
+
 test("a callback can return the result of a write, and await a write that has no number", async (t) => {
   const { client } = await member(t);
   assert.equal((await client.transaction((tx) => tx.redis().incrBy("n", 1))).value, 1n);
