@@ -17,6 +17,7 @@ from ._errors import (
     EndpointError,
     NestedTransactionError,
     OutcomeUnknownError,
+    PendingResultError,
     QuorateError,
     RefusedError,
     StaleMessageError,
@@ -65,7 +66,6 @@ class Consumer:
         self._session = Session(transport, source)
         self._batch_size, self._full_batches = options.max_batch_size, 0
         self._consecutive_dead_letters = 0
-        self._has_explained_crashes = False
         self._unfinished: str | None = None
         self._begun_partitions: set[int] = set()
         self._since_receive = Stopwatch()
@@ -115,22 +115,24 @@ class Consumer:
         return self._unfinished is not None or (self._options.stop is not None and self._options.stop.is_set())
 
     async def _settle_all(self, messages: list[Json]) -> None:
+        count = len(messages)
         while messages and not self._is_stopped():
             trusted = itertools.takewhile(lambda one: not self._source.is_suspect(one), messages[: self._batch_size])
             batch = list(trusted) or messages[:1]
             self._session.begin_work()
+            # A queue repeats a message alone. In release 5, those behind it share its deliveries.
+            has_own_deliveries = self._source.has_partitions or len(messages) == count
             try:
-                del messages[: await self._settle(batch)]
+                del messages[: await self._settle(batch, has_own_deliveries)]
             except StaleMessageError:
                 self._source.note_stale(batch[0], self._since_receive.elapsed())
                 return
 
-    async def _settle(self, batch: list[Json]) -> int:
+    async def _settle(self, batch: list[Json], has_own_deliveries: bool) -> int:
         """Applies or rejects messages, and returns their number. After a failure, that is 0."""
-        if self._has_crashed_too_often(batch[0]):
+        if has_own_deliveries and deliveries_of(batch[0]) > max(MIN_DELIVERY_LIMIT, self._options.max_attempts):
             reason = f"No consumer finished the message in {deliveries_of(batch[0]) - 1} deliveries."
             await self._reject(batch[0], QuorateError(f"{reason} It may make them crash."))
-            self._has_explained_crashes = self._options.max_batch_size > 1 and self._source.may_share_crashes()
             return 1
         await self._count_attempts(batch)
         for outages in itertools.count(1):
@@ -148,11 +150,6 @@ class Consumer:
             if self._is_stopped():
                 break
         return 0
-
-    def _has_crashed_too_often(self, received: Json) -> bool:
-        """The messages that were held together with a rejected one get another chance. A crash ends that chance."""
-        limit = max(MIN_DELIVERY_LIMIT, self._options.max_attempts)
-        return deliveries_of(received) > limit and not self._has_explained_crashes
 
     async def _count_attempts(self, batch: list[Json]) -> None:
         """Counts only the first record of a partition, because one that has killed a consumer comes first."""
@@ -285,6 +282,5 @@ def _is_fatal(error: BaseException) -> bool:
     """True for a fault of the setup or of the program, for which no message is to blame."""
     if isinstance(error, RefusedError):
         return error.missing is not None or (error.status != 507 and error.code not in ("invalid", "too-large"))
-    return isinstance(
-        error, CallbackTypeError | CertificateError | ConcurrentUseError | EndpointError | NestedTransactionError
-    )
+    misuse = CallbackTypeError | ConcurrentUseError | NestedTransactionError | PendingResultError
+    return isinstance(error, misuse | CertificateError | EndpointError)

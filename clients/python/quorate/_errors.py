@@ -84,6 +84,10 @@ class RefusedError(QuorateError):
         return str(self.args[2])
 
 
+class PendingResultError(QuorateError, TypeError):
+    """The callback used the result of a write as a value."""
+
+
 class CallbackTypeError(TypeError):
     """The callback returned before it had done its work."""
 

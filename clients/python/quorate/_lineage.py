@@ -17,7 +17,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, replace
 from typing import Any, Protocol
 
-from ._errors import NestedTransactionError, QuorateError
+from ._errors import QuorateError
 
 stamps = itertools.count(1)
 """Puts the calls, the starts and the ends of all pieces into one order."""
@@ -155,10 +155,6 @@ def _carry(work: Callable[..., Any], branch: Position) -> Callable[..., Any]:
         with _at(branch):
             try:
                 return work(*args, **kwargs)
-            except NestedTransactionError as error:
-                for scope in open_scopes()[-1:]:  # The callback may never look at the result of its thread.
-                    scope.misuse = error
-                raise
             finally:
                 branch.piece.end()
 

@@ -1,7 +1,8 @@
 from collections.abc import Callable
 from typing import Any, Generic, SupportsIndex, TypeVar
 
-from ._errors import QuorateError
+from ._errors import PendingResultError, QuorateError
+from ._identity import caller_tests_identity
 from ._part import Operation
 from ._values import Json
 
@@ -13,10 +14,12 @@ NO_VALUE = "A write has no result inside its transaction. Read the key, or use .
 class Pending(Generic[T]):
     """The result of a write. It is available after the transaction has committed.
 
-    Inside the callback, any comparison or conversion raises. Python cannot intercept `is`, which is always false.
+    Inside the callback, any comparison or conversion raises. So does `is`, if it follows the write at once.
     """
 
     def __init__(self, operation: Operation, convert: Callable[[Json], T]) -> None:
+        if caller_tests_identity():
+            raise PendingResultError(NO_VALUE)
         self._operation, self._convert = operation, convert
 
     @property
@@ -26,12 +29,13 @@ class Pending(Generic[T]):
 
     @property
     def value(self) -> T:
+        self._check_ended()
         if not self.has_value:
             raise QuorateError("The transaction has not committed, or the server omitted its results.")
         return self._convert(self._operation.result)
 
     def __bool__(self) -> bool:
-        raise TypeError(NO_VALUE)
+        raise PendingResultError(NO_VALUE)
 
     def __eq__(self, other: object) -> bool:
         self._check_ended()
@@ -57,4 +61,4 @@ class Pending(Generic[T]):
 
     def _check_ended(self) -> None:
         if self._operation.is_collecting:
-            raise TypeError(NO_VALUE)
+            raise PendingResultError(NO_VALUE)

@@ -20,11 +20,12 @@ HANDOVER_STEPS = 4  # A result reaches the next outer task within this many iter
 
 
 def check_not_nested(independent: bool) -> None:
-    if not independent and open_scopes():
-        raise NestedTransactionError(
+    if not independent and (scopes := open_scopes()):
+        error = scopes[-1].misuse = NestedTransactionError(
             "A transaction or a consumer was started inside a callback. It would commit again in each run of the "
             "callback, and even if that aborts. Use the callback's own transaction, or pass independent=True."
         )
+        raise error
 
 
 class NotLoadedError(Exception):

@@ -32,18 +32,14 @@ class Source(ABC):
     def receive_size(self, batch_size: int) -> int: ...
 
     @abstractmethod
-    def note_received(self, messages: list[Json], max_batch_size: int) -> None: ...
-
-    @abstractmethod
     def acknowledgement(self, batch: list[Json]) -> Json: ...
 
     def is_suspect(self, received: Json) -> bool:
         """True if the message may have made a consumer crash, so that it must be handled alone."""
         return deliveries_of(received) > 1
 
-    def may_share_crashes(self) -> bool:
-        """True if the deliveries of a message can be due to the crashes on another one."""
-        return False
+    def note_received(self, messages: list[Json], max_batch_size: int) -> None:
+        return None
 
     def note_stale(self, received: Json, seconds_since_receive: float) -> None:
         return None
@@ -81,12 +77,9 @@ class Topic(Source):
 
 
 class Queue(Source):
-    """A crash counts for all messages that the consumer holds. So it takes single ones until it gets a new message."""
-
     def __init__(self, keyspace: str, queue: str, vhost: str | None, visibility_seconds: int | None) -> None:
         request = without_none(keyspace=keyspace, queue=queue, vhost=vhost, visibilitySeconds=visibility_seconds)
         super().__init__(f"the queue {queue}", request)
-        self._expects_suspects = True
 
     def parse(self, received: Json) -> Message:
         return queue_message_of(received)
@@ -96,14 +89,7 @@ class Queue(Source):
         return f"a message without an id in {self.name}" if identity is None else f"the id {identity} in {self.name}"
 
     def receive_size(self, batch_size: int) -> int:
-        return 1 if self._expects_suspects else batch_size
-
-    def note_received(self, messages: list[Json], max_batch_size: int) -> None:
-        if messages:
-            self._expects_suspects = any(map(self.is_suspect, messages))
-
-    def may_share_crashes(self) -> bool:
-        return True
+        return batch_size
 
     def acknowledgement(self, batch: list[Json]) -> Json:
         return _combine(batch, batch)

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import itertools
 import threading
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -21,6 +22,7 @@ class Model:
 
     def __init__(self, test: TestCase, count: int, is_topic: bool) -> None:
         self.test, self.is_topic = test, is_topic
+        self.repeats_alone = not is_topic
         self.deliveries = dict.fromkeys(range(count), 0)
         self.applied: list[int] = []
         self.dead: list[int] = []
@@ -52,7 +54,10 @@ class Model:
         if path.endswith("receive"):
             if not self.deliveries:
                 self.stop.set()
-            return 200, {"messages": [self.deliver(number) for number in list(self.deliveries)[: request["max"]]]}
+            numbers = list(self.deliveries)[: request["max"]]
+            if self.repeats_alone:
+                numbers = list(itertools.takewhile(lambda number: self.deliveries[number] == 0, numbers)) or numbers[:1]
+            return 200, {"messages": [self.deliver(number) for number in numbers]}
         if path.endswith("reject"):
             self.dead.append(request["receipt"])
             del self.deliveries[request["receipt"]]
@@ -115,19 +120,9 @@ class AgainstModel(TestCase):
     def test_only_a_message_that_causes_crashes_is_blamed_for_them(self) -> None:
         self.check(Crash, [57, 70])
 
-    def test_a_queue_delivers_innocent_messages_only_a_few_times(self) -> None:
-        def work(number: int, _: quorate.Transaction) -> None:
-            self.assertLessEqual(model.deliveries.get(60, 0), 2)
-            if number == 57:
-                raise Crash
-
-        model = Model(self, 100, is_topic=False)
-        model.consume(work)
-        self.assertEqual([57], model.dead)
-
     def test_messages_that_shared_the_deliveries_of_a_rejected_one_are_applied(self) -> None:
         model = Model(self, 3, is_topic=False)
-        model.deliveries = dict.fromkeys(range(3), 10)
+        model.deliveries, model.repeats_alone = dict.fromkeys(range(3), 10), False  # As in release 5
         model.consume(lambda *_: None)
         self.assertEqual(([0], [1, 2]), (model.dead, model.applied))
 
@@ -145,7 +140,11 @@ class AgainstModel(TestCase):
         def nest(*_: object) -> None:
             connect(self, "127.0.0.1").transaction(lambda _: None)
 
-        for work, error in ((meet_missing_table, LookupError), (nest, quorate.NestedTransactionError)):
+        for work, error in (
+            (meet_missing_table, LookupError),
+            (nest, quorate.NestedTransactionError),
+            (lambda _, tx: bool(tx.redis().sadd("s", "m")), quorate.PendingResultError),
+        ):
             model = Model(self, 3, is_topic=True)
             self.assertRaises(error, model.consume, work)
             self.assertEqual([], model.dead)

@@ -184,7 +184,7 @@ class SharedCases(TestCase):
         except quorate.NestedTransactionError:
             outcome = "nested"
         except quorate.QuorateError as error:
-            outcome = "misuse" if "has not committed" in str(error) else str(error)
+            outcome = "misuse" if isinstance(error, quorate.PendingResultError) else str(error)
         except OwnError:
             outcome = "thrown"
 

@@ -45,6 +45,36 @@ class Values(TestCase):
         self.assertNotIn(pending, ["sold out", None])
         self.assertRaises(TypeError, lambda: pending == 7)
 
+    def test_a_pending_result_cannot_be_tested_for_none(self) -> None:
+        def directly(tx: Any) -> None:
+            if tx.redis().execute("SET", "k", "v", "NX") is None:
+                tx.abort("seen")
+
+        def in_variable(tx: Any) -> None:
+            item = tx.redis().execute("LPOP", "k")
+            if item is not None:
+                tx.redis().incrby("n", 1)
+
+        def in_assignment(tx: Any) -> None:
+            if (item := tx.redis().execute("LPOP", "k")) is None:
+                tx.abort(item)
+
+        def optional(tx: Any, is_due: bool = True) -> None:
+            added = tx.redis().sadd("s", "m") if is_due else None
+            if added is not None:
+                added = tx.redis().sadd("s", "n")
+            if added is None:
+                tx.abort("nothing")
+
+        def wrapped(write: Callable[..., object], *args: object) -> None:
+            if write(*args) is None:
+                self.fail("The write has returned nothing.")
+
+        for callback in (directly, in_variable, in_assignment, lambda tx: tx.redis().sadd("s", "m") is False):
+            self.assertRaises(quorate.PendingResultError, self.sent, callback)
+        self.assertEqual(2, len(self.sent(optional)["then"]))
+        self.assertEqual(1, len(self.sent(lambda tx: wrapped(tx.redis().sadd, "s", "m"))["then"]))
+
     def test_the_text_of_values(self) -> None:
         values: list[quorate.Value] = [Decimal("1E+2"), Decimal("0.10"), UUID(int=1), {"ä": [Decimal("1.5"), None]}]
         self.assertEqual(
