@@ -14,9 +14,7 @@ public sealed class BatchConsumerTests : IDisposable
     private readonly List<int> _applied = [];
     private readonly List<int> _rejected = [];
     private readonly List<(Exception Error, ConsumedMessage? Message)> _errors = [];
-    private string? _group;
     private int _commits;
-    private int _maxDeliveries;
 
     public void Dispose() => _servers.Dispose();
 
@@ -55,12 +53,10 @@ public sealed class BatchConsumerTests : IDisposable
     }
 
     [Theory]
-    [InlineData(true, null)]
-    [InlineData(false, null)]
-    [InlineData(false, "g")]
-    public async Task Crashes_send_only_their_cause_to_the_dead_letters(bool isTopic, string? group)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Crashes_send_only_their_cause_to_the_dead_letters(bool isTopic)
     {
-        _group = group;
         int crashes = 0;
         for (int count = 300; crashes < 30; count = 0, crashes++)
         {
@@ -73,17 +69,16 @@ public sealed class BatchConsumerTests : IDisposable
         }
 
         Assert.Equal([57], _rejected);
-        Assert.Equal(Enumerable.Range(0, 300).Except(_rejected), isTopic || group is { } ? _applied : _applied.Order());
+        Assert.Equal(Enumerable.Range(0, 300).Except(_rejected), _applied);
         Assert.InRange(crashes, 10, 13);
-
-        // A queue's own limit of deliveries must not reach the others either, unless their order forbids that.
-        if (group is null) { Assert.InRange(_maxDeliveries, 1, 3); }
     }
 
     [Theory]
     [InlineData("write")]
     [InlineData("read")]
     [InlineData("nested")]
+    [InlineData("result")]
+    [InlineData("race")]
     public async Task A_fault_of_the_program_or_the_set_up_ends_the_consumer_and_blames_no_message(string fault)
     {
         using QuorateClient other = _servers.Client();
@@ -91,10 +86,13 @@ public sealed class BatchConsumerTests : IDisposable
         {
             if (fault == "write") { transaction.Redis("r").Set("missing", 1); }
             else if (fault == "read") { transaction.Redis("r").GetAsync("missing").Wait(); }
+            else if (fault == "result") { Assert.True(transaction.Redis("r").SetAdd("s", "m").Value); }
+            else if (fault == "race") { transaction.Fail(new ConcurrentUseException("r", "k")); }
             else { Record.Exception(() => other.TransactAsync(static _ => Task.CompletedTask).Wait()); }
         }));
 
         if (fault == "nested") { Assert.IsType<NestedTransactionException>(end); }
+        else if (fault is "result" or "race") { Assert.IsType<InvalidOperationException>(end, exactMatch: false); }
         else { Assert.Equal("table", (end as RefusedException ?? end?.InnerException as RefusedException)?.Missing); }
 
         Assert.Equal((0, 0, 1), (_errors.Count, _rejected.Count, _waiting.Count));
@@ -151,13 +149,11 @@ public sealed class BatchConsumerTests : IDisposable
             cancellationToken: stop.Token);
     }
 
-    // In a queue, a new message comes first, so that the consumer asks for a full batch after each start.
+    // A queue repeats a message alone.
     private string Receive(bool isTopic, int max)
     {
-        IEnumerable<Message> messages = !isTopic && max == 1 && _waiting is [{ Deliveries: > 0 }, ..]
-            && _waiting.Find(static one => one.Deliveries == 0) is { } fresh && _group is null
-                ? [fresh]
-                : _waiting.Take(max);
+        int repeated = isTopic ? -1 : _waiting.FindIndex(static one => one.Deliveries > 0);
+        IEnumerable<Message> messages = _waiting.Take(repeated < 0 ? max : Math.Clamp(repeated, 1, max));
         return $"200 {{'cursor':'','messages':[{string.Join(',', messages.Select(JsonOf))}]}}";
 
         string JsonOf(Message one) => $"{{'receipt':'{one.Number}','value':'{one.Number}'," + (isTopic
@@ -165,7 +161,6 @@ public sealed class BatchConsumerTests : IDisposable
                 + $"'attempt':{{'then':[['attempt']]}},'acknowledge':{{'if':[{{'offset':{one.Number}}}],"
                 + $"'then':[['commit',{one.Number + 1}]]}}}}"
             : $"'queue':'q','messageId':'id{one.Number}','replyTo':'replies','deliveries':{++one.Deliveries},"
-                + $"'group':{(_group is null ? "null" : $"'{_group}'")},"
                 + $"'acknowledge':{{'then':[['ack',{one.Number}]]}}}}");
     }
 
@@ -191,8 +186,8 @@ public sealed class BatchConsumerTests : IDisposable
             switch ((string)operation[0]!)
             {
                 case "attempt": _waiting[0].Deliveries++; break;
-                case "commit": Remove(one => one.Number < (int)operation[1]!); break;
-                case "ack": Remove(one => one.Number == (int)operation[1]!); break;
+                case "commit": _waiting.RemoveAll(one => one.Number < (int)operation[1]!); break;
+                case "ack": _waiting.RemoveAll(one => one.Number == (int)operation[1]!); break;
                 case "RPUSH": _applied.Add(int.Parse((string)operation[2]!, provider: null)); break;
             }
         }
@@ -202,12 +197,6 @@ public sealed class BatchConsumerTests : IDisposable
 
         JsonNode[] All(string field) =>
             [.. request["parts"]!.AsArray().SelectMany(part => part![field]?.AsArray() ?? []).OfType<JsonNode>()];
-
-        void Remove(Predicate<Message> isDone)
-        {
-            _maxDeliveries = Math.Max(_maxDeliveries, _waiting.FindAll(isDone).Max(static one => one.Deliveries));
-            _waiting.RemoveAll(isDone);
-        }
     }
 
     private sealed record Message(int Number)

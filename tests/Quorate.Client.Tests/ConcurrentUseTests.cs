@@ -19,12 +19,15 @@ public sealed class ConcurrentUseTests : IDisposable
     private readonly QuorateClient _client;
     private Dictionary<string, long> _stored = NewState();
     private Task _answersWaitFor = Task.CompletedTask;
+    private List<TaskCompletionSource>? _held;
 
     public ConcurrentUseTests()
     {
         _servers.OnCall = async (asked, _) =>
         {
-            await _answersWaitFor.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            if (_held is null) { await _answersWaitFor.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); }
+            else { await HoldAsync().ConfigureAwait(false); }
+
             JsonNode part = JsonNode.Parse(((BytesValue)asked.Request).Value.Span)!["parts"]![0]!;
             var results = new JsonArray([.. (part["then"]?.AsArray() ?? []).Select(one => (JsonNode)Execute(one!))]);
             string answer = $$"""{"committed":true,"parts":[{"results":{{results}}}]}""";
@@ -79,6 +82,44 @@ public sealed class ConcurrentUseTests : IDisposable
             }
 
             Assert.Equal(NewState(), _stored);
+        }
+
+        Assert.True(committed > Seeds / 10 && refused > 0, $"{committed} committed, and {refused} were refused.");
+    }
+
+    [Fact]
+    public async Task Tasks_without_a_context_that_read_in_other_methods_are_serial_or_commit_nothing()
+    {
+        (int committed, int refused) = (0, 0);
+        for (int seed = 0; seed < Seeds; seed++)
+        {
+            var random = new Random(seed);
+            Step[][] pieces = [.. Enumerable.Range(0, random.Next(2, 4)).Select(_ => (Step[])[
+                new(Verb.Read, Keys[random.Next(Keys.Length)], 0),
+                .. RandomPiece(random).Where(static step => step.Verb is Verb.Read or Verb.Write)])];
+            long[] sums = [];
+
+            Exception? failure = await AnswerInRandomOrderAsync(random, async transaction =>
+                sums = await Task.WhenAll(pieces.Select(piece => RunWithoutContextAsync(transaction, piece))));
+
+            if (failure is null)
+            {
+                committed++;
+                Assert.True(SerialResults(pieces).Contains(Describe(_stored, sums)), $"Seed {seed} is not serial.");
+            }
+            else
+            {
+                refused++;
+                Assert.IsType<ConcurrentUseException>(failure);
+            }
+
+            Assert.Null(await AnswerInRandomOrderAsync(random, async transaction =>
+            {
+                foreach (Step[] piece in pieces)
+                {
+                    await RunWithoutContextAsync(transaction, piece).ConfigureAwait(false);
+                }
+            }));
         }
 
         Assert.True(committed > Seeds / 10 && refused > 0, $"{committed} committed, and {refused} were refused.");
@@ -220,6 +261,21 @@ public sealed class ConcurrentUseTests : IDisposable
         return sum;
     }
 
+    private static async Task<long> RunWithoutContextAsync(QuorateTransaction transaction, Step[] piece)
+    {
+        long sum = 0;
+        foreach ((Verb verb, string key, int amount) in piece)
+        {
+            if (verb == Verb.Read) { sum = (3 * sum) + await LoadAsync(key).ConfigureAwait(false); }
+            else { transaction.Redis("r").Set(key, sum + amount); }
+        }
+
+        return sum;
+
+        async Task<long> LoadAsync(string key) =>
+            (await transaction.Redis("r").GetInt64Async(key).ConfigureAwait(false))!.Value;
+    }
+
     private static IEnumerable<string> SerialResults(Step[][] pieces) => Orders([.. Enumerable.Range(0, pieces.Length)])
         .Select(order =>
         {
@@ -241,6 +297,35 @@ public sealed class ConcurrentUseTests : IDisposable
 
     private static string Describe(Dictionary<string, long> state, long[] sums) =>
         string.Join(' ', Keys.Select(key => state[key]).Concat(sums));
+
+    // One thread hands out all answers, so the seed decides how the tasks interleave.
+    private Task<Exception?> AnswerInRandomOrderAsync(Random random, Func<QuorateTransaction, Task> body) =>
+        Task.Run(async () =>
+        {
+            (_stored, _held) = (NewState(), []);
+            Task running = _client.TransactAsync(body);
+            while (!running.IsCompleted)
+            {
+                TaskCompletionSource? next;
+                lock (_held)
+                {
+                    next = _held.ElementAtOrDefault(random.Next(_held.Count));
+                    _held.Remove(next!);
+                }
+
+                if (next is null) { await Task.Yield(); }
+                else { next.SetResult(); }
+            }
+
+            return await Record.ExceptionAsync(() => running);
+        });
+
+    private Task HoldAsync()
+    {
+        var answer = new TaskCompletionSource();
+        lock (_held!) { _held.Add(answer); }
+        return answer.Task;
+    }
 
     private long Execute(JsonNode command)
     {

@@ -188,11 +188,13 @@ public sealed class TransactionGuardTests : IDisposable
         PendingResult<Blob?> popped = await client.TransactAsync(async transaction =>
         {
             PendingResult<bool> isNew = transaction.Redis("r").SetAdd("s", "m");
-            PendingElement first = transaction.Redis("r").ListLeftPop("l");
+            PendingReply<Blob?> first = transaction.Redis("r").ListLeftPop("l");
+            PendingReply<RedisReply> set = transaction.Redis("r").Execute("SET", "k", "v", "NX");
             Func<object?>[] uses =
             [
                 () => isNew.Value, () => isNew.HasValue, () => isNew.Equals(false), () => "is " + isNew,
                 () => JsonSerializer.Serialize(isNew), () => first.HasValue, () => first.Equals(null), () => $"{first}",
+                () => set.Equals(null),
             ];
             Assert.All(uses, static use => Assert.Throws<InvalidOperationException>(use));
             return first;

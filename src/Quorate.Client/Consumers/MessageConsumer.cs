@@ -33,13 +33,6 @@ internal sealed class MessageConsumer(
 
     private int _consecutiveDeadLetters;
 
-    // A crash counts against all messages that a queue has delivered together. So a consumer takes them one at a time,
-    // from its start until it gets a new one.
-    private bool _expectsRedelivery = true;
-
-    // True from the rejection of a message that makes consumers crash until the next new message.
-    private bool _hasFoundCrasher;
-
     private enum Step
     {
         /// <summary>The messages are applied or rejected.</summary>
@@ -111,7 +104,7 @@ internal sealed class MessageConsumer(
 
     private async Task ReceiveAsync()
     {
-        int max = source.IsTopic ? Math.Max(size.Max, MinRecordsPerReceive) : _expectsRedelivery ? 1 : size.Current;
+        int max = source.IsTopic ? Math.Max(size.Max, MinRecordsPerReceive) : size.Current;
         ConsumedMessage[] messages = await _session.ReceiveAsync(max, _visibilitySeconds, stop).ConfigureAwait(false);
         _received = calls.Now;
         if (messages.Length == 0) { return; }
@@ -121,37 +114,27 @@ internal sealed class MessageConsumer(
     private async Task ApplyAllAsync(ConsumedMessage[] messages)
     {
         // Any message of an earlier batch may have caused a crash, although a topic counts it only for the first one.
-        bool isSuspect = _expectsRedelivery = Array.Exists(messages, one => FailuresOf(one) > 0);
-        _hasFoundCrasher &= isSuspect;
-
-        // A message that has stopped two consumers must not use up the deliveries of those behind it.
-        if (Array.Find(messages, static one => one.Deliveries > 2) is { Position: null, Group: null } first
-            && !IsOverLimit(first))
-        {
-            messages = [.. messages.Where(one => one != first), first];
-        }
-
+        bool isSuspect = Array.Exists(messages, one => FailuresOf(one) > 0);
         for (int next = 0; next < messages.Length;)
         {
             ConsumedMessage[] batch = messages[next..Math.Min(next + (isSuspect ? 1 : size.Current), messages.Length)];
             _session.NoteProgress();
-            Step step = await ApplyAsync(batch).ConfigureAwait(false);
+
+            // A queue repeats a message alone. In release 5, those behind it share its deliveries.
+            Step step = await ApplyAsync(batch, hasOwnDeliveries: source.IsTopic || next == 0).ConfigureAwait(false);
             if (step == Step.Receive) { return; }
             if (step == Step.Done) { next += batch.Length; }
         }
     }
 
-    private async Task<Step> ApplyAsync(ConsumedMessage[] batch)
+    private async Task<Step> ApplyAsync(ConsumedMessage[] batch, bool hasOwnDeliveries)
     {
         ConsumedMessage? alone = batch is [var only] ? only : null;
-
-        // The messages that a queue has delivered behind the cause of the crashes have the same count.
-        if (alone is not null && IsOverLimit(alone) && !_hasFoundCrasher)
+        if (alone is not null && IsOverLimit(alone) && hasOwnDeliveries)
         {
             var crashes = new InvalidOperationException(
                 $"No consumer finished the message in {alone.Deliveries - 1} deliveries. It may make them crash.");
             options.OnError?.Invoke(crashes, alone);
-            _hasFoundCrasher = !source.IsTopic && size.Max > 1;
             return await RejectAsync(alone, crashes).ConfigureAwait(false) ? Step.Done : Step.Receive;
         }
 
@@ -173,6 +156,7 @@ internal sealed class MessageConsumer(
 
                 // A handler that was stopped has not failed, whatever it throws.
                 stop.ThrowIfCancellationRequested();
+                if (alone is not null && e is ConcurrentUseException) { throw; }
                 options.OnError?.Invoke(e, alone);
                 size.Failed(batch.Length);
                 if (alone is null) { return Step.Halve; }
@@ -208,6 +192,7 @@ internal sealed class MessageConsumer(
                 "The consumer has stopped, because its handler returned before it had done its work. Check the writes "
                 + $"of the messages since {batch[0]}. {error.Message}",
                 error)),
+            OnMisuse = NoteFault,
             BeforeCommit = transaction =>
             {
                 ThrowIfFaulted();

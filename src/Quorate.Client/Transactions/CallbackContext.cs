@@ -8,7 +8,7 @@ namespace Quorate.Client.Calls;
 /// </summary>
 internal sealed class CallbackContext(CallbackRun run, BigInteger past) : SynchronizationContext
 {
-    // While the thread hands out the answer to a read, this has the read as its past.
+    // While the thread hands out the answer to a read, this has the read, and what has led to it, as its past.
     [ThreadStatic]
     private static CallbackContext? _answer;
 
@@ -25,6 +25,16 @@ internal sealed class CallbackContext(CallbackRun run, BigInteger past) : Synchr
     /// <summary>Returns the thread's context if it belongs to this run.</summary>
     public static CallbackContext? Of(CallbackRun run) =>
         Current is CallbackContext context && context._run == run ? context : null;
+
+    /// <summary>Returns the answer that the thread is handing out, if it belongs to this run.</summary>
+    public static CallbackContext? AnswerOf(CallbackRun run) => _answer?._run == run ? _answer : null;
+
+    /// <summary>Adds an access to the past of the code that the thread runs.</summary>
+    public static void Note(CallbackRun run, BigInteger access)
+    {
+        Of(run)?.Add(access);
+        AnswerOf(run)?.Add(access);
+    }
 
     /// <summary>Starts the callback. Its continuations run where they would run without this context.</summary>
     public static Task Start(CallbackRun run, Func<Task> body)
@@ -62,20 +72,19 @@ internal sealed class CallbackContext(CallbackRun run, BigInteger past) : Synchr
         }
     }
 
-    /// <summary>Adds an access to the past.</summary>
-    public void Add(BigInteger access)
-    {
-        lock (_gate) { _past |= access; }
-    }
-
     public override void OperationStarted() => _run.NoteAsyncVoid();
 
     // A continuation follows the code before its await, and the code that has completed the awaited task.
     public override void Post(SendOrPostCallback d, object? state)
     {
-        CallbackContext? cause = Of(_run) ?? (_answer?._run == _run ? _answer : null);
+        CallbackContext? cause = Of(_run) ?? AnswerOf(_run);
         var next = new CallbackContext(_run, Past | (cause?.Past ?? BigInteger.Zero));
         base.Post(one => next.Run(d, one), state);
+    }
+
+    private void Add(BigInteger access)
+    {
+        lock (_gate) { _past |= access; }
     }
 
     private void Run(SendOrPostCallback work, object? state)

@@ -29,10 +29,11 @@ internal readonly record struct Place(object? Key, Blob? Field = null)
 /// holds the transaction's gate.
 /// </summary>
 /// <remarks>
-/// .NET does not identify a task, so each access has two partial views of the accesses that have led to it. The
+/// .NET does not identify a task, so each access has three partial views of the accesses that have led to it. The
 /// execution context reaches every thread, but forgets what an async method has done when that returns. The
-/// <see cref="CallbackContext"/> remembers that, but is lost in Task.Run and after ConfigureAwait(false). A set of
-/// accesses is a number with one bit for each.
+/// <see cref="CallbackContext"/> remembers that, but is lost in Task.Run and after ConfigureAwait(false). There, the
+/// thread that hands out an answer runs the task until it waits for something else. A set of accesses is a number with
+/// one bit for each.
 /// </remarks>
 internal sealed class ConcurrencyGuard(CallbackRun run)
 {
@@ -47,6 +48,7 @@ internal sealed class ConcurrencyGuard(CallbackRun run)
     // The accesses that a conflicting one has followed without having them in its past, for each view.
     private BigInteger _passedInFlow;
     private BigInteger _passedInContext;
+    private BigInteger _passedInAnswer;
 
     /// <summary>True while a read has no answer.</summary>
     public bool IsReading => !_open.IsZero;
@@ -59,22 +61,25 @@ internal sealed class ConcurrencyGuard(CallbackRun run)
         List<Access> related = _accesses.FindAll(access.Overlaps);
         BigInteger conflicts = related.Where(one => one.Kind != kind || kind == AccessKind.Overwrite)
             .Aggregate(BigInteger.Zero, static (all, one) => all | one.Bit);
-        var context = CallbackContext.Of(run);
+        (var context, var answer) = (CallbackContext.Of(run), CallbackContext.AnswerOf(run));
         BigInteger flow = Flow.Value.Run == run ? Flow.Value.Past : BigInteger.Zero;
         BigInteger past = flow | (context?.Past ?? BigInteger.Zero);
+        BigInteger answered = flow | (answer?.Past ?? BigInteger.Zero);
         bool isSafe = (conflicts & _open & ~flow).IsZero
             && !MayCloseCycle(kind, conflicts, flow, _passedInFlow)
             && (context is null || !MayCloseCycle(kind, conflicts, past, _passedInContext))
-            && (kind == AccessKind.Read || !MayLoseUpdate(related, past));
+            && (answer is null || !MayCloseCycle(kind, conflicts, answered, _passedInAnswer))
+            && (kind == AccessKind.Read || !MayLoseUpdate(related, past | answered));
 
         _accesses.Add(access);
         _passedInFlow |= conflicts & ~flow;
         if (context is not null) { _passedInContext |= conflicts & ~past; }
+        if (answer is not null) { _passedInAnswer |= conflicts & ~answered; }
         Flow.Value = (run, flow | bit);
 
         // Tasks that start together share a context, so a read enters the past of a context only with its answer.
         if (kind == AccessKind.Read) { (_reads, _open) = (_reads | bit, _open | bit); }
-        else { context?.Add(bit); }
+        else { CallbackContext.Note(run, bit); }
 
         return isSafe;
     }

@@ -85,14 +85,14 @@ public sealed partial class RedisPart
 
     /// <summary>Removes the first element of a list (<c>LPOP</c>). The result is that element, or null.</summary>
     [OverloadResolutionPriority(1)]
-    public PendingElement ListLeftPop(in Blob key) => new(Execute(BlobOrNull, "LPOP", key));
+    public PendingReply<Blob?> ListLeftPop(in Blob key) => new(Execute(BlobOrNull, "LPOP", key));
 
     /// <summary>Removes the first element of a list, for programs that were compiled with release 5.</summary>
     public PendingResult<Blob?> ListLeftPop(Blob key) => ListLeftPop(in key);
 
     /// <summary>Removes the last element of a list (<c>RPOP</c>). The result is that element, or null.</summary>
     [OverloadResolutionPriority(1)]
-    public PendingElement ListRightPop(in Blob key) => new(Execute(BlobOrNull, "RPOP", key));
+    public PendingReply<Blob?> ListRightPop(in Blob key) => new(Execute(BlobOrNull, "RPOP", key));
 
     /// <summary>Removes the last element of a list, for programs that were compiled with release 5.</summary>
     public PendingResult<Blob?> ListRightPop(Blob key) => ListRightPop(in key);

@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -44,8 +45,12 @@ public sealed partial class RedisPart : TransactionPart
     /// Runs a command at the commit. Unlike in <c>MULTI</c>, an error such as <c>WRONGTYPE</c> aborts the whole
     /// transaction.
     /// </summary>
-    public PendingResult<RedisReply> Execute(string command, params Blob[] arguments) =>
-        Execute(static reply => reply, command, arguments);
+    [OverloadResolutionPriority(1)]
+    public PendingReply<RedisReply> Execute(in string command, params Blob[] arguments) =>
+        new(Execute(static reply => reply, command, arguments));
+
+    /// <summary>Runs a command at the commit, for programs that were compiled with release 5.</summary>
+    public PendingResult<RedisReply> Execute(string command, params Blob[] arguments) => Execute(in command, arguments);
 
     private static (string Command, Blob[] Arguments) Checked(string command, Blob[] arguments)
     {

@@ -168,7 +168,7 @@ public abstract class TransactionPart
 
     private protected PendingResult<T> ResultOf<T>(Operation operation, Func<JsonElement, T> resultOf)
     {
-        var result = new PendingResult<T>(_transaction.Run);
+        var result = new PendingResult<T>(_transaction);
         operation.Complete += reply => result.Set(() => resultOf(reply));
         return result;
     }
@@ -196,13 +196,14 @@ public abstract class TransactionPart
         Task<T> reading = ReadAndEndAsync();
         if (reading.IsCompleted)
         {
-            CallbackContext.Of(_transaction.Run)?.Add(bit);
+            CallbackContext.Note(_transaction.Run, bit);
             return reading;
         }
 
         var answer = new TaskCompletionSource<T>();
+        BigInteger past = bit | (CallbackContext.AnswerOf(_transaction.Run)?.Past ?? BigInteger.Zero);
         reading.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(
-            () => CallbackContext.HandOut(_transaction.Run, bit, () => answer.SetFromTask(reading)));
+            () => CallbackContext.HandOut(_transaction.Run, past, () => answer.SetFromTask(reading)));
         return answer.Task;
 
         async Task<T> ReadAndEndAsync()

@@ -32,11 +32,22 @@ internal sealed class TransactionRunner(CallPipeline calls)
     /// <summary>Runs between the callback and the commit.</summary>
     public Action<QuorateTransaction>? BeforeCommit { get; init; }
 
+    /// <summary>Gets the error of <see cref="Misused"/>.</summary>
+    public Action<Exception>? OnMisuse { get; init; }
+
     /// <summary>Reports a callback that has returned before it had done its work, and returns the error.</summary>
     public InvalidOperationException Unfinished(string message)
     {
         var error = new InvalidOperationException(message);
         OnUnfinished?.Invoke(error);
+        return error;
+    }
+
+    /// <summary>Reports a callback that has used the result of a write too early, and returns the error.</summary>
+    public InvalidOperationException Misused(string message)
+    {
+        var error = new InvalidOperationException(message);
+        OnMisuse?.Invoke(error);
         return error;
     }
 
