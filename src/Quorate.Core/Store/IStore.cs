@@ -131,6 +131,12 @@ public interface IReadView : IStoreReader, IDisposable
     /// </summary>
     UInt128? FindNote(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => null;
 
+    /// <summary>
+    /// False only if no later entry than <paramref name="after"/> has written or deleted a key in [lower, upper), as
+    /// far as this view shows them. The store knows that only of its recent entries.
+    /// </summary>
+    bool MayHaveWritten(LogIndex after, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => after != AppliedIndex;
+
     /// <summary>Disposes of the view and lets the object serve another reader, perhaps at once. Only for who alone knows it, and never touches it again.</summary>
     void GiveBack() => Dispose();
 }

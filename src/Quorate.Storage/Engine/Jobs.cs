@@ -14,6 +14,8 @@ internal sealed record EngineContext(IFileSystem Files, string Directory, Engine
 
     public RangeNotes Notes { get; } = new();
 
+    public PublishHistory Publishes { get; } = new();
+
     // Hashes need the same feature level as heads.
     public bool HashesValues => SeparatesLargeValues && Options.HashesValues;
 

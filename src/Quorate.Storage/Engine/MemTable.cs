@@ -56,6 +56,9 @@ internal sealed unsafe class MemTable : Shared
 
     public int Count { get; private set; }
 
+    // The last sequence number before its records.
+    public ulong After { get; init; }
+
     /// <inheritdoc cref="MemIndex.KeyReads"/>
     public long KeyReads => _index.KeyReads;
 

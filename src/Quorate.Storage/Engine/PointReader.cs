@@ -357,6 +357,8 @@ internal sealed class PointReaders(EngineContext context)
 
     public RangeNotes Notes => context.Notes;
 
+    public PublishHistory Publishes => context.Publishes;
+
     public bool ReadsDisk => context.Cache.IsThirsty && context.Files.ReadsWait;
 
     /// <summary>Lets go of them: nobody reads.</summary>

@@ -168,6 +168,24 @@ internal sealed class ReadView(PointReaders readers) : IReadView
     public UInt128? FindNote(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
         readers.Notes.Find(State, _sequence, lower, upper);
 
+    // Files have no sequence numbers, so the memtables must have all writes since that entry.
+    public bool MayHaveWritten(LogIndex after, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
+    {
+        if (after >= AppliedIndex) { return after > AppliedIndex; }
+        if (readers.Publishes.SequenceBefore(after) is not { } known
+            || State.MemTables is not [.., var oldest] || oldest.After > known)
+        {
+            return true;
+        }
+
+        foreach (MemTable table in State.MemTables)
+        {
+            if (table.HasWrites(lower, upper, known, _sequence)) { return true; }
+        }
+
+        return false;
+    }
+
     public void Dispose()
     {
         ReadState? held = _state;

@@ -161,7 +161,7 @@ public sealed partial class StorageEngine
         _flushRequested = false;
         _writtenBytes += ActiveBytes;
         _waiting.Add((_active, Applied));
-        _active = new(_context.Keys.FilterPrefixLength, expected: _active.Count);
+        _active = new(_context.Keys.FilterPrefixLength, expected: _active.Count) { After = _sequence };
         SwitchState();
     }
 

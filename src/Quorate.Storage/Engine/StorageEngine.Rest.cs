@@ -19,10 +19,11 @@ public sealed partial class StorageEngine
         ForgetRecords();
         _reader.Release();
         _readers.Rest();
+        _context.Publishes.Rest();
         if (_active is { Count: 0, IsRoomy: true })
         {
             MemTable before = _active;
-            _active = new(_context.Keys.FilterPrefixLength);
+            _active = new(_context.Keys.FilterPrefixLength) { After = _sequence };
             SwitchState();
             before.Release();
         }

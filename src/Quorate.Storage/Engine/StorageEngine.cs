@@ -47,6 +47,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         Flushed = recovered.Position;
         _active = new(context.Keys.FilterPrefixLength);
         _state = new(_active, [], tables);
+        context.Publishes.Add(Applied.Index, sequence: 0);
     }
 
     /// <summary>Last published position.</summary>
@@ -223,6 +224,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         Invariant.Holds(applied.Index >= Applied.Index, $"publish of {applied} after {Applied}");
         _active.LinkStaged();
         _dead.TakeReports(_state);
+        if (_sequence != _publishedSequence) { _context.Publishes.Add(applied.Index, _sequence); }
         ReadState? before = _publishedState;
         using (Exclusive.Enter(_gate))
         {
