@@ -17,6 +17,7 @@ public sealed class Catalog(params IEnumerable<MachineKind> others)
         1, "etcd", FeatureLevel.First, static (_, shared) => new KeyValueMachine(shared.KeyCache, shared.Catalog))
     {
         Dumps = new KvDumpContent(),
+        PartReader = new KvPartReader(),
         WhyOneGroup = "revisions are counted across all keys",
     };
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.StateMachines.Common;
+using Quorate.StateMachines.Transactions;
 
 namespace Quorate.StateMachines;
 
@@ -63,6 +64,9 @@ public sealed record MachineKind(int Id, string Name, int Level, Func<ShardId, M
     /// letter and the key.
     /// </summary>
     public Func<IStoreReader, byte[], byte[]> LockTitle { get; init; } = static (_, name) => name[1..];
+
+    /// <summary>Runs the parts of transactions that only read. Default: null, all its parts need the log.</summary>
+    public IPartReader? PartReader { get; init; }
 
     /// <summary>The users that its own protocol manages. Default: null, it has only those of every kind.</summary>
     public IProtocolUsers? ProtocolUsers { get; init; }

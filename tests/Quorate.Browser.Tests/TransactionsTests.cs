@@ -53,7 +53,9 @@ public sealed class TransactionsTests(Site site)
         {
             foreach ((string key, _) in keys)
             {
-                await SendAsync($"{{'keyspace':'default','if':[{{'key':{key},'value':1}}]}}", HttpStatusCode.Conflict);
+                await SendAsync(
+                    $"{{'keyspace':'default','if':[{{'key':{key},'value':1}}],'then':[['delete','none']]}}",
+                    HttpStatusCode.Conflict);
             }
 
             Assert.Superset(

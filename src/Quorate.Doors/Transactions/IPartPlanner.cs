@@ -31,6 +31,11 @@ internal interface IPartPlanner
     IEnumerable<JsonElement> NamesIn(JsonElement operation) => [operation[1]];
 
     /// <summary>
+    /// True if an operation that has been planned only reads. The kind then needs an <see cref="IPartReader"/>.
+    /// </summary>
+    bool OnlyReads(JsonElement operation) => false;
+
+    /// <summary>
     /// Translates the results of a part: one value for each of its <see cref="ShardPlan.Operations"/>.
     /// </summary>
     IEnumerable<JsonNode?> ResultsOf(ReadOnlyMemory<byte> results);

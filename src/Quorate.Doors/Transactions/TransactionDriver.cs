@@ -44,6 +44,9 @@ internal sealed record TransactionRequest(Func<ValueTask<TransactionPlan>> Plan)
     /// <inheritdoc cref="TransactionCommand.Decide.Cursor"/>
     public RelayCursor? Cursor { get; init; }
 
+    /// <summary>Once it is planned, returns a reader if it only reads. Default: null, it takes the log.</summary>
+    public Func<ShardReader?>? Reader { get; init; }
+
     /// <summary>Accounts for large results. Default: null, they are outside the memory budget.</summary>
     public ResultMemory? Memory { get; init; }
 
@@ -148,6 +151,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         TransactionPlan? plan = null;
         int givenUp = node.GivenUpMembers.Count;
         bool hasLeftSlotZero = false;
+        ReadOnlyTransaction? reads = null;
         while (true)
         {
             plan ??= await reservation.PlanAsync().ConfigureAwait(false);
@@ -158,8 +162,16 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
                 return new(TransactionStatus.Unavailable, []);
             }
 
+            // A transaction that only reads can run again, so its id is not stored even if it takes the log.
+            if (reads is null && plan.Refusal is null && request.Reader?.Invoke() is { } reader)
+            {
+                (reads, request) = (new(reader, this, request.Memory, wait), request with { Client = null });
+            }
+
             TransactionOutcome outcome = plan.Refusal
+                ?? (reads is null ? null : await reads.TryAsync(plan.Parts).ConfigureAwait(false))
                 ?? await AttemptAsync(request, plan.Parts, age, hasLeftSlotZero, wait, trace).ConfigureAwait(false);
+            outcome = reads?.AfterLog(outcome) ?? outcome;
             if (outcome.Status == TransactionStatus.Displaced)
             {
                 PlannedPart coordinator = TransactionAttempt.CoordinatorOf(plan.Parts);

@@ -40,6 +40,9 @@ internal sealed class KvPlanner(Func<string, RpcService?> serviceOf) : IPartPlan
     }
 
     /// <inheritdoc/>
+    public bool OnlyReads(JsonElement operation) => operation[0].ValueEquals("get");
+
+    /// <inheritdoc/>
     /// <remarks>
     /// A put, and a get or a delete that finds no key, give null. A delete that finds its key gives true.
     /// </remarks>

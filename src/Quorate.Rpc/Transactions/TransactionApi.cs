@@ -58,6 +58,9 @@ internal sealed class TransactionApi(
     /// <inheritdoc cref="TransactionRequest.BeforeRound"/>
     public Func<ImmutableArray<ShardCommand>, ValueTask>? BeforeRound { get; set; }
 
+    /// <summary>Runs the transactions that only read. Default: null, they take the log.</summary>
+    public ShardReader? Reader { get; init; }
+
     /// <summary>Serves one request, whatever is wrong with it.</summary>
     /// <param name="body">Its body.</param>
     /// <param name="call">What else is known of it.</param>
@@ -155,6 +158,10 @@ internal sealed class TransactionApi(
                 + "Kafka keyspace and, if that is sharded, to one partition.")
         : null;
 
+    private bool OnlyReads(RequestedPart part) =>
+        planning.Find(part.Keyspace) is { } keyspace && planning.PlannerOf(keyspace.Machine) is { } planner
+        && part.Operations.All(planner.OnlyReads);
+
     private async Task<(TransactionOutcome Outcome, TransactionError? Error)> CommitAsync(
         RequestedTransaction request, ClientId? id, TransactionCall call, bool isLinearizable)
     {
@@ -168,6 +175,7 @@ internal sealed class TransactionApi(
             Client = id,
             Registry = ShardId.First,
             Memory = call.Memory,
+            Reader = () => request.Key is null && request.Parts.All(OnlyReads) ? Reader : null,
             AwaitsRevisions = request.WaitsForRevisions,
             TraceParent = call.TraceParent,
             OnTraced = span => trace = TraceHeaders.Of(span, trace?.State),

@@ -50,8 +50,13 @@ internal sealed class TransactionDoor(
     /// <summary>Plans the parts of clients' requests. Default: null, it serves no requests.</summary>
     public PartPlanning? Planning { get; init; }
 
+    /// <summary>True if transactions that only read take the log too, as in the simulator's recorded runs.</summary>
+    public bool LogsReads { get; init; }
+
     /// <summary>Serves the requests of clients; null without <see cref="Planning"/>.</summary>
-    public TransactionApi? Api => field ??= Planning is null ? null : new(node, scheduler, Driver, Planning);
+    public TransactionApi? Api => field ??= Planning is null
+        ? null
+        : new(node, scheduler, Driver, Planning) { Reader = LogsReads ? null : Reader };
 
     /// <summary>Serves the requests of consumers; null without <see cref="Planning"/>.</summary>
     public MessageApi? Messages => field ??= Planning is null ? null : new(node, scheduler, this, _polls.Token);
@@ -64,6 +69,8 @@ internal sealed class TransactionDoor(
 
     /// <inheritdoc/>
     public IEnumerable<KeyspaceCalls> Calls => [];
+
+    private ShardReader Reader => field ??= new(node, scheduler, Catalog);
 
     /// <summary>Counts a cluster backup that has found no moment, and reads the shards one after another.</summary>
     public void CountInconsistentBackup() => Interlocked.Increment(ref _inconsistentBackups);
@@ -99,6 +106,12 @@ internal sealed class TransactionDoor(
             ProposeResult answer =
                 await new PlannerShards(node, planner, stop).AnswerAsync(shard, question).ConfigureAwait(false);
             return new(answer.Outcome, answer.Reply);
+        }
+
+        if (question.Span is [ShardReader.MarkQuestion or ShardReader.ReadQuestion, ..])
+        {
+            ProposeResult read = await Reader.AnswerAsync(shard, question.Span, stop).ConfigureAwait(false);
+            return new(read.Outcome, read.Reply);
         }
 
         if (question.Span is [ShardInspector.Mark, ..])

@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.Doors.Shards;
+using Quorate.Doors.Transactions;
 using Quorate.Node;
 using Quorate.Rpc.Routing;
 using Quorate.Rpc.Transactions;
@@ -18,6 +19,14 @@ internal sealed class SimShardCalls(
     /// <inheritdoc/>
     public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default)
     {
+        // Whole transactions must fit between the reads of two shards.
+        if (question is { Door: TransactionDoor.DoorName, Body.Span: [ShardReader.ReadQuestion, ..] }
+            && random.Chance(1, 2))
+        {
+            TimeSpan delay = TimeSpan.FromMilliseconds(random.Between(1, 500));
+            await door.DelayAsync(delay, CancellationToken.None).ConfigureAwait(false);
+        }
+
         if (question is not { Door: TransactionDoor.DoorName, Body.Span: [ShardClient.Propose, ..] })
         {
             return await _routing.AskAsync(question, cancellationToken).ConfigureAwait(false);

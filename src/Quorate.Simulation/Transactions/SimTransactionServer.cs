@@ -17,6 +17,7 @@ namespace Quorate.Simulation;
 internal sealed class SimTransactionServer : SimDoorServer
 {
     private const long StartMicros = 100_000;
+    private const ulong FirstSeedWithoutLoggedReads = 1_500_000_000; // Lower seeds keep their recorded runs.
 
     private static readonly DoorKinds Kinds =
         new([.. SimKinds.All.Select(static kind => kind.Parts?.Door).OfType<DoorKind>()]);
@@ -89,7 +90,12 @@ internal sealed class SimTransactionServer : SimDoorServer
         var log = new SimDoorLog(_cluster, Node, door);
         door.Supervisor = new(log, door);
         door.ShardCalls = new SimShardCalls(_cluster, Node, door, doors: [], life.Split(1));
-        _open = (Node.Lives, new(door, door, log) { Planning = PlanningOf(door), Catalog = SimKinds.Catalog });
+        _open = (Node.Lives, new(door, door, log)
+        {
+            Planning = PlanningOf(door),
+            Catalog = SimKinds.Catalog,
+            LogsReads = _cluster.Seed < FirstSeedWithoutLoggedReads,
+        });
         _requests = 0;
         door.Begin(_open.Value.Door.Start);
         return door;

@@ -76,6 +76,14 @@ public abstract class KindMachine
         OpenOwn(store);
     }
 
+    /// <summary>Takes the place of <see cref="Open"/> for an <see cref="IPartReader"/>.</summary>
+    public ITransactionParts? OpenForRead(IStoreReader store)
+    {
+        _common.Open(store);
+        OpenOwnForRead(store);
+        return Parts;
+    }
+
     /// <inheritdoc cref="IStateMachine.Apply"/>
     public void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
@@ -164,6 +172,9 @@ public abstract class KindMachine
     protected virtual void OpenOwn(IStoreReader store)
     {
     }
+
+    /// <summary>Reads as much of that as a part needs that only reads. Default: all of it.</summary>
+    protected virtual void OpenOwnForRead(IStoreReader store) => OpenOwn(store);
 
     /// <summary>Applies a command that is not about users or alarms.</summary>
     protected abstract void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply);

@@ -135,7 +135,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
 
     private bool TryApplyTransaction(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
-        _parts ??= new(new(this, _auth, _alarms), _transactions);
+        _parts ??= new(new(() => Revision, WriteRevision, _auth, _alarms), _transactions);
         if (!_transactions.TryApply(command, _parts, store, reply)) { return false; }
         if (Meta.HasLocks != _transactions.HasLocks) { SetMeta(Meta with { HasLocks = _transactions.HasLocks }); }
         ReplyBytes = reply.Length;

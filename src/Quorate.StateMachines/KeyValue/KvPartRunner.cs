@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using Quorate.Core;
 using Quorate.StateMachines.Common;
@@ -9,13 +10,16 @@ namespace Quorate.StateMachines.KeyValue;
 /// Runs the <see cref="KvPart"/> of an etcd keyspace. No operation sees the write of another, so the results follow
 /// from the state before the part, and a trial writes nothing.
 /// </summary>
-/// <param name="machine">The machine.</param>
-/// <param name="users">Its users.</param>
+/// <param name="revision">Returns the current revision.</param>
+/// <param name="write">Executes the operations as one revision.</param>
+/// <param name="users">The keyspace's users.</param>
 /// <param name="alarms">Its alarms.</param>
-internal sealed class KvPartRunner(KeyValueMachine machine, AuthBook users, AlarmBook alarms) : ITransactionParts
+internal sealed class KvPartRunner(
+    Func<long> revision, Action<ImmutableArray<KvCommand.Op>, IStoreWriter> write, AuthBook users, AlarmBook alarms)
+    : ITransactionParts
 {
     /// <inheritdoc/>
-    public long Revision => machine.Revision;
+    public long Revision => revision();
 
     /// <inheritdoc/>
     public TransactionStatus Admit(
@@ -89,7 +93,7 @@ internal sealed class KvPartRunner(KeyValueMachine machine, AuthBook users, Alar
             }
         }
 
-        if (run.Mode != PartMode.Trial) { machine.WriteRevision(txn.Success, store); }
+        if (run.Mode != PartMode.Trial) { write(txn.Success, store); }
         return TransactionStatus.Done;
     }
 
@@ -104,15 +108,15 @@ internal sealed class KvPartRunner(KeyValueMachine machine, AuthBook users, Alar
             ? command as KvCommand.Txn
             : null;
 
-    private static bool TryFind(IStoreReader store, ReadOnlySpan<byte> key, out long mod, out VersionValue version) =>
-        RangeReader.TryFind(
-            store, VersionKeys.PrefixOf(key, VersionKeys.SuffixBytes), long.MaxValue, out mod, out version);
-
     private static TransactionStatus Invalid(ByteWriter results, string problem)
     {
         results.Raw(Encoding.UTF8.GetBytes(problem));
         return TransactionStatus.Invalid;
     }
+
+    // A view can have the first steps of a large deletion, whose revision is not current yet.
+    private bool TryFind(IStoreReader store, ReadOnlySpan<byte> key, out long mod, out VersionValue version) =>
+        RangeReader.TryFind(store, VersionKeys.PrefixOf(key, VersionKeys.SuffixBytes), Revision, out mod, out version);
 
     private TransactionStatus Check(KvCommand.Txn txn, IStoreReader store, ByteWriter results)
     {

@@ -178,7 +178,7 @@ public sealed class TransactionAttempt
 
     // A shard that has not judged the sender's rights comes before a false condition, because the coordinator may
     // answer that one with the stored results of all parts.
-    private static int Precedence(TransactionStatus vote) => vote switch
+    internal static int Precedence(TransactionStatus vote) => vote switch
     {
         TransactionStatus.Denied => 0,
         TransactionStatus.NoSpace => 1,
@@ -192,7 +192,7 @@ public sealed class TransactionAttempt
         _ => 2,
     };
 
-    private static IEnumerable<PartResult> Labeled(PlannedPart part, TransactionReply reply) =>
+    internal static IEnumerable<PartResult> Labeled(PlannedPart part, TransactionReply reply) =>
         reply.Results.Select(result => result with { Label = part.Label });
 
     private ShardCommand PrepareOf(PlannedPart part) =>

@@ -172,8 +172,23 @@ public sealed class TransactionBook : IShardTransactions
         Save(before, store);
     }
 
-    private static TransactionReply Reply(TransactionStatus status, ReadOnlyMemory<byte> results, long revision = 0) =>
+    /// <summary>The reply that has the results of one part.</summary>
+    internal static TransactionReply Reply(TransactionStatus status, ReadOnlyMemory<byte> results, long revision = 0) =>
         new(status) { Results = [new(Label: default, results, revision)] };
+
+    /// <summary>Returns the reply for results that exceed the maximum or the driver's limit; or null.</summary>
+    internal static TransactionReply? RefusalOfSize(int resultBytes, int? limit)
+    {
+        if (resultBytes > TransactionLimits.MaxResultBytes)
+        {
+            return TooLarge($"The results of one shard exceed {TransactionLimits.MaxResultBytes >> 20} MiB.");
+        }
+
+        if (resultBytes <= (limit ?? int.MaxValue)) { return null; }
+        var size = new ByteWriter();
+        size.VarUInt((ulong)resultBytes);
+        return Reply(TransactionStatus.LacksMemory, size.WrittenMemory);
+    }
 
     private static TransactionReply Vote(StoredPart part) =>
         Reply(TransactionStatus.Done, part.Results) with { PreparedIn = part.Header.PreparedIn };
@@ -182,7 +197,7 @@ public sealed class TransactionBook : IShardTransactions
         Reply(TransactionStatus.Invalid, Encoding.UTF8.GetBytes(what));
 
     private static PartRun RunOf(PartMode mode, AttemptId attempt, long clock, HybridTime stampedAt) =>
-        new(mode, clock, stampedAt, unchecked((attempt.Sequence * 0x9E3779B97F4A7C15) ^ attempt.Driver));
+        new(mode, clock, stampedAt, attempt.Seed);
 
     private static TransactionReply ApplyResolve(AttemptId attempt, IStoreWriter store)
     {
@@ -217,18 +232,7 @@ public sealed class TransactionBook : IShardTransactions
         PartRun trial = RunOf(PartMode.Trial, prepare.Attempt, command.Clock, command.StampedAt);
         status = Run(command, prepare.Part, trial, parts, store, results);
         if (status != TransactionStatus.Done) { return Reply(status, results.WrittenMemory); }
-        if (results.Length > TransactionLimits.MaxResultBytes)
-        {
-            return TooLarge($"The results of one shard exceed {TransactionLimits.MaxResultBytes >> 20} MiB.");
-        }
-
-        if (results.Length > prepare.ResultLimit)
-        {
-            var size = new ByteWriter();
-            size.VarUInt((ulong)results.Length);
-            return Reply(TransactionStatus.LacksMemory, size.WrittenMemory);
-        }
-
+        if (RefusalOfSize(results.Length, prepare.ResultLimit) is { } refusal) { return refusal; }
         var part = new StoredPart(
             new(prepare.Attempt, prepare.Coordinator, command.Index, command.Clock, count), command.StampedAt,
             [.. locks.All.Keys], prepare.Part, results.WrittenMemory);

@@ -11,6 +11,9 @@ namespace Quorate.StateMachines.Transactions;
 /// <param name="Sequence">Rises with each attempt of that driver, from 1.</param>
 public readonly record struct AttemptId(ulong Driver, ulong Sequence)
 {
+    /// <summary>The seed for the random choices of its parts.</summary>
+    public ulong Seed => unchecked((Sequence * 0x9E3779B97F4A7C15) ^ Driver);
+
     /// <summary>The form that operators see and type.</summary>
     public override string ToString() => $"{Driver:x16}-{Sequence}";
 

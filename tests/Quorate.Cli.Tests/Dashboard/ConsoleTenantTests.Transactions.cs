@@ -39,7 +39,9 @@ public sealed partial class ConsoleTenantTests
         {
             foreach ((string keyspace, string condition, _) in Conflicts)
             {
-                string body = $"{{'parts':[{{'keyspace':'{keyspace}','if':[{condition}]}}]}}".Replace('\'', '"');
+                // Only the log counts false conditions, and the key sends a request there that writes nothing.
+                string body = $"{{'idempotencyKey':'k','parts':[{{'keyspace':'{keyspace}','if':[{condition}]}}]}}"
+                    .Replace('\'', '"');
                 Assert.Equal(HttpStatusCode.Conflict, (await AskAsync(http, "v1/transactions", body)).Status);
             }
 

@@ -50,11 +50,14 @@ public sealed class TransactionAuthTests : IDisposable
         Assert.Equal("[null] [null]", await WriteAsync("team", "app/k", "", Basic("app:secret")));
 
         // A stored outcome holds values, so it needs the same rights as the first request.
-        const string Read = "{'id':'r','parts':[{'keyspace':'default','then':[['get','open']]},"
+        const string Read = "{'id':'r','parts':[{'keyspace':'default','then':[['put','open','v']]},"
             + "{'keyspace':'team','then':[['get','app/k']]}]}";
+        const string OnlyRead = "{'parts':[{'keyspace':'team','then':[['get','app/k']]}]}";
+        Assert.Equal(200, (await PostAsync(Cluster.Servers[0].Endpoint, OnlyRead, Basic("app:secret"))).Status);
         Assert.Equal(200, (await PostAsync(Cluster.Servers[0].Endpoint, Read, Basic("app:secret"))).Status);
         Cluster.Run("user revoke-role app app --keyspace team --user root:r");
         Assert.Equal(403, (await PostAsync(Cluster.Servers[0].Endpoint, Read, Basic("app:secret"))).Status);
+        Assert.Equal(403, (await PostAsync(Cluster.Servers[0].Endpoint, OnlyRead, Basic("app:secret"))).Status);
     }
 
     [Fact]

@@ -33,5 +33,7 @@ internal static partial class PlantedBugs
             "Counts.Prepared: > 0", "Counts.Prepared: < 0"),
         new("2pc-a-restarted-replica-forgets-its-locks", 15, "TransactionBook.Open",
             "_locks += part.Locks;", "_locks += 0;"),
+        new("2pc-a-read-only-transaction-ignores-changes", 0, "PartReading.OutcomeOf",
+            "one.End != ReadEnd.Answered", "one.End == ReadEnd.NeedsLog"),
     ];
 }

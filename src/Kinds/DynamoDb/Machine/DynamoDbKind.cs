@@ -18,6 +18,7 @@ public static class DynamoDbKind
             Slots = new SlotLayout(),
             AllowsSites = true,
             LockTitle = LockTitles.Of,
+            PartReader = new ItemPartReader(),
         };
 
     private sealed class SlotLayout : ISlotLayout

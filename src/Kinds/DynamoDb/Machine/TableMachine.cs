@@ -64,6 +64,9 @@ public sealed partial class TableMachine : KindMachine, ISiteMachine
     protected override void OpenOwn(IStoreReader store) => _state.Open(store, _slots);
 
     /// <inheritdoc/>
+    protected override void OpenOwnForRead(IStoreReader store) => _state.OpenHead(store, _slots);
+
+    /// <inheritdoc/>
     protected override bool IsHousekeeping(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
         TableRows.KindOf(row) switch
         {

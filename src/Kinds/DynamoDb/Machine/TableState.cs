@@ -73,10 +73,15 @@ internal sealed class TableState
     /// <summary>The bytes of items and index rows that the current command has written.</summary>
     public long WrittenBytes { get; set; }
 
-    public void Open(IStoreReader store, SlotRange slots)
+    public void OpenHead(IStoreReader store, SlotRange slots)
     {
         TableHead head = TableHead.Read(store);
         Head = _storedHead = head.IsSharded ? head : head with { Slots = slots };
+    }
+
+    public void Open(IStoreReader store, SlotRange slots)
+    {
+        OpenHead(store, slots);
         History = HistoryEpoch.Read(store);
         Catalogue.Open();
         Outbox.Open(store);

@@ -27,6 +27,7 @@ public static class KafkaKind
                 + "docs/protocols/kafka.md.",
             Slots = new ShardSlots(),
             LockTitle = LockTitles.Of,
+            PartReader = new CommitReader(),
             ShardedLevel = FeatureLevel.ShardedKafka,
         };
 }

@@ -42,6 +42,7 @@ public static class RedisKind
         Slots = new SlotLayout(),
         ShardingNote = ShardingNote,
         Journal = new Journal(),
+        PartReader = new RedisPartReader(),
         LimitMemory = MemoryLimit.Command,
         EvictionPolicies = [.. Enum.GetValues<EvictionPolicy>().Select(MemoryLimit.NameOf)],
         ProtocolUsers = new RedisUsers(),

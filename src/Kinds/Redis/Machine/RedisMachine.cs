@@ -110,6 +110,13 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     }
 
     /// <inheritdoc/>
+    protected override void OpenOwnForRead(IStoreReader store)
+    {
+        _outbox.Open(store, isFirstShard: _slots.First == 0);
+        _head = StateHead.Read(store);
+    }
+
+    /// <inheritdoc/>
     /// <remarks>The head, the members' addresses and subscriptions, and the user that a lock writes.</remarks>
     protected override bool IsHousekeeping(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
         row.SequenceEqual(StoreRows.Head) || row is [0x03, (byte)'n' or (byte)'p' or (byte)'P', ..]

@@ -73,6 +73,9 @@ internal sealed class TablePartPlanner : IPartPlanner
             : [];
 
     /// <inheritdoc/>
+    public bool OnlyReads(JsonElement operation) => operation[0].ValueEquals("get");
+
+    /// <inheritdoc/>
     public IEnumerable<JsonNode?> ResultsOf(ReadOnlyMemory<byte> results) =>
         TableReply.Decode(results.Span).Results.Select(static result => JsonOf(result.Item));
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Core;
 using Quorate.Doors.Traces;
@@ -70,6 +71,9 @@ internal sealed class KafkaPlanner : IShardPlanner
 
     /// <inheritdoc/>
     public byte[]? Answer(IReadView shard, ReadOnlySpan<byte> question) => PartitionProbe.Answer(shard, question);
+
+    /// <inheritdoc/>
+    public bool OnlyReads(JsonElement operation) => operation[0].ValueEquals("offset");
 
     /// <inheritdoc/>
     public IEnumerable<JsonNode?> ResultsOf(ReadOnlyMemory<byte> results) =>

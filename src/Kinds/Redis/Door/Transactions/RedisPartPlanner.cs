@@ -169,6 +169,9 @@ internal sealed class RedisPartPlanner(Func<INodeClient, Keyspace, RedisKeyspace
     }
 
     /// <inheritdoc/>
+    public bool OnlyReads(JsonElement operation) => CommandTable.Resolve(WordsOf(operation)) is { IsReadOnly: true };
+
+    /// <inheritdoc/>
     public IEnumerable<JsonNode?> ResultsOf(ReadOnlyMemory<byte> results)
     {
         for (ReadOnlyMemory<byte> rest = RedisPart.RepliesIn(results); !rest.IsEmpty;)

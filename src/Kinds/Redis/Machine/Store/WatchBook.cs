@@ -69,6 +69,10 @@ internal sealed class WatchBook
         }
     }
 
+    /// <summary>Returns a number that grows with each SWAPDB.</summary>
+    public static ulong CountSwaps(IStoreReader store) =>
+        Counters.Read(store).Swaps.Aggregate(static (sum, swaps) => sum + swaps);
+
     /// <summary>Returns the rows for the group that takes over the slots from <paramref name="slot"/> on.</summary>
     public static List<(byte[] Key, byte[] Value)> RowsFrom(IStoreReader store, StateHead shard, int slot)
     {

@@ -126,7 +126,8 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
         int level = Array.Find(Levels, one => isSettling ? receivers.Remove(one.Mark) : data.Level >= one.Level).Level;
         data.Level = Math.Max(level, FeatureLevel.Transactions);
         data.SetTime(run.Clock, run.StampedAt.UnixMilliseconds);
-        var runner = new CommandRunner(data, run.Seed, machine.ScriptsFor(data))
+        bool hasScripts = CommandsOf(decoded).Any(static one => one.Spec.HasAny(CommandTraits.Scripting));
+        var runner = new CommandRunner(data, run.Seed, hasScripts ? machine.ScriptsFor(data) : null)
         {
             Context = CommandContext.Transaction,
             IsAtomic = true,
