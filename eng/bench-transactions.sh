@@ -11,8 +11,11 @@ for url in ${urls//,/ }; do wait_ready "$url" 60 >/dev/null; done
 quorate keyspace create other --endpoints "$urls" --timeout 60 >/dev/null
 quorate keyspace create redis --kind redis --endpoints "$urls" --timeout 60 >/dev/null
 
-loads=("plain put|--put" "one etcd keyspace|" "etcd and Redis|--redis redis" "two etcd keyspaces|--etcd default,other"
-  "two etcd keyspaces, no revisions|--etcd default,other --no-revisions")
+loads=("plain put|--put" "the keyspace default|" "another etcd keyspace|--etcd other"
+  "two etcd keyspaces|--etcd default,other" "etcd and Redis|--etcd other --redis redis"
+  "etcd and Redis, idempotency key|--etcd other --redis redis --idempotency-key"
+  "etcd and Redis, read and write|--etcd other --redis redis --read"
+  "etcd and Redis, read only|--etcd other --redis redis --read-only")
 measure() { quorate bench transactions --endpoints "$urls" --duration "${seconds}s" --format json "$@"; }
 measure --etcd default,other --redis redis >/dev/null
 for ((round = 0; round < rounds; round++)); do
@@ -30,7 +33,7 @@ for line in open(sys.argv[1]):
     load, options, result = line.split("|")
     results[load][options].append(json.loads(result))
 puts = results["plain put"]
-print("| Request | p50, with pauses | p50, back to back | Per second, 64 clients | The same, 10 hot keys |")
+print("| Transaction | p50, with pauses | p50, back to back | Per second, 64 clients | The same, 10 hot keys |")
 print("| --- | --- | --- | --- | --- |")
 for load, runs in results.items():
     cells = [load]

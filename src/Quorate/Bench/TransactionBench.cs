@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Diagnostics;
-using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using Quorate.Cli;
@@ -25,6 +24,21 @@ internal sealed class TransactionBench
         Description = "Do not wait for the revisions of further etcd keyspaces.",
     };
 
+    private readonly Option<bool> _read = new("--read")
+    {
+        Description = "Read each key first, and commit on the condition that it has not changed.",
+    };
+
+    private readonly Option<bool> _readOnly = new("--read-only")
+    {
+        Description = "Read each key, confirm that none has changed, and write nothing.",
+    };
+
+    private readonly Option<bool> _key = new("--idempotency-key")
+    {
+        Description = "Give each transaction that writes an idempotency key.",
+    };
+
     private readonly Option<bool> _put = new("--put")
     {
         Description = "Send plain puts to the JSON gateway of the default keyspace instead, as a baseline.",
@@ -36,26 +50,17 @@ internal sealed class TransactionBench
     private static Option<T> Option<T>(string name, T usual, string description) =>
         new(name) { DefaultValueFactory = _ => usual, Description = description };
 
-    private static IEnumerable<string> Parts(string keyspaces, string operation) => keyspaces
-        .Split(',', StringSplitOptions.RemoveEmptyEntries)
-        .Select(name => $$"""{"keyspace":{{JsonValue.Create(name).ToJsonString()}},"then":[["{{operation}}","bench/""");
+    private static IEnumerable<(string, bool)> Keyspaces(string names, bool isEtcd) =>
+        names.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(name => (name, isEtcd));
 
     private static async Task<Histogram> RunClientAsync(
-        HttpClient http, Uri[] routes, Func<string> body, TimeSpan pause, long end, CancellationToken stop)
+        Uri[] routes, Func<Uri, Task> run, TimeSpan pause, long end, CancellationToken stop)
     {
         var latencies = new Histogram();
         for (long began; (began = Stopwatch.GetTimestamp()) < end;)
         {
             // The distance to a shard's leader differs between members, so even a single client uses them all.
-            Uri route = routes[Random.Shared.Next(routes.Length)];
-            using var content = new ByteArrayContent(Encoding.UTF8.GetBytes(body()));
-            using HttpResponseMessage answer = await http.PostAsync(route, content, stop);
-            if (answer.StatusCode != HttpStatusCode.OK)
-            {
-                string text = await answer.Content.ReadAsStringAsync(stop);
-                throw new CliException(ExitCode.Failed, $"the server answered {(int)answer.StatusCode}: {text.Trim()}");
-            }
-
+            await run(routes[Random.Shared.Next(routes.Length)]);
             latencies.Record((long)Stopwatch.GetElapsedTime(began).TotalMicroseconds);
             await Task.Delay(pause, stop);
         }
@@ -68,11 +73,12 @@ internal sealed class TransactionBench
         _duration.CustomParser = _pause.CustomParser = Quantity.Seconds;
         var verb = new Verb(
             "transactions",
-            "Run transactions that have an id and write one random key under bench/ in each of several keyspaces.",
+            "Run transactions as the client libraries do, with one random key under bench/ in each keyspace.",
             "quorate bench transactions --etcd default --redis redis --clients 16",
             "quorate bench transactions --etcd default,other --keys 10")
         {
-            _endpoints, _etcd, _redis, _clients, _keys, _duration, _pause, _noRevisions, _put, _format,
+            _endpoints, _etcd, _redis, _clients, _keys, _duration, _pause, _read, _readOnly, _key, _noRevisions, _put,
+            _format,
         };
         verb.SetAction(RunAsync);
         return verb;
@@ -83,7 +89,10 @@ internal sealed class TransactionBench
         Uri[] endpoints = Common.EndpointUris("--endpoints", parsed.GetValue(_endpoints)!, preferTls: false);
         (int clients, int keys) = (parsed.GetValue(_clients), parsed.GetValue(_keys));
         (double seconds, bool isPut) = (parsed.GetValue(_duration), parsed.GetValue(_put));
-        string[] parts = [.. Parts(parsed.GetValue(_etcd)!, "put"), .. Parts(parsed.GetValue(_redis)!, "SET")];
+        (string, bool)[] keyspaces =
+        [
+            .. Keyspaces(parsed.GetValue(_etcd)!, isEtcd: true), .. Keyspaces(parsed.GetValue(_redis)!, isEtcd: false),
+        ];
         string? problem = endpoints.Any(static url => url.Scheme != Uri.UriSchemeHttp) ? "--endpoints cannot use TLS"
             : clients is < 1 or > MaxClients ? $"--clients must be 1 to {MaxClients}"
             : keys < 1 ? "--keys must be positive"
@@ -94,15 +103,21 @@ internal sealed class TransactionBench
 
         Uri[] routes = [.. endpoints.Select(endpoint => new Uri(endpoint, isPut ? "v3/kv/put" : "v1/transactions"))];
         var pause = TimeSpan.FromSeconds(parsed.GetValue(_pause));
-        string waits = parsed.GetValue(_noRevisions) ? ",\"waitForRevisions\":false" : "";
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        var transaction = new BenchTransaction(http, keyspaces)
+        {
+            Reads = parsed.GetValue(_read) || parsed.GetValue(_readOnly),
+            Writes = !parsed.GetValue(_readOnly),
+            HasKey = parsed.GetValue(_key),
+            WaitsForRevisions = !parsed.GetValue(_noRevisions),
+        };
         long began = Stopwatch.GetTimestamp();
         long end = began + (long)(seconds * Stopwatch.Frequency);
         Histogram latencies;
         try
         {
             latencies = Histogram.Of(await Task.WhenAll(
-                Enumerable.Range(0, clients).Select(_ => RunClientAsync(http, routes, Body, pause, end, stop))));
+                Enumerable.Range(0, clients).Select(_ => RunClientAsync(routes, RunOneAsync, pause, end, stop))));
         }
         catch (HttpRequestException e)
         {
@@ -115,17 +130,22 @@ internal sealed class TransactionBench
             ? new JsonObject { ["per_second"] = Math.Round(rate, 2), ["p50_ms"] = p50, ["p99_ms"] = p99 }.ToJsonString()
             : $"{rate:N1} requests/s, p50 {p50:N2} ms, p99 {p99:N2} ms");
 
-        string Body()
+        async Task RunOneAsync(Uri route)
         {
-            int key = Random.Shared.Next(keys);
+            string key = $"bench/{Random.Shared.Next(keys)}";
             if (isPut)
             {
-                string name = Convert.ToBase64String(Encoding.UTF8.GetBytes($"bench/{key}"));
-                return $$"""{"key":"{{name}}","value":"dg=="}""";
+                string name = Convert.ToBase64String(Encoding.UTF8.GetBytes(key));
+                await transaction.PostAsync(route, new() { ["key"] = name, ["value"] = "dg==" }, stop);
+                return;
             }
 
-            string all = string.Join(',', parts.Select(part => $"{part}{key}\",\"v\"]]}}"));
-            return $$"""{"id":"{{Guid.NewGuid():N}}","parts":[{{all}}]{{waits}}}""";
+            // Like a client library, it runs again at once after the first conflict, and pauses after further ones.
+            for (int conflicts = 0; !await transaction.TryRunAsync(route, key, stop); conflicts++)
+            {
+                int longest = conflicts == 0 ? 0 : 1 << Math.Min(conflicts + 2, 8);
+                await Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.Next(longest)), stop);
+            }
         }
     }
 }
