@@ -210,7 +210,8 @@ public sealed partial class OpenApiTests(MessageServer server) : IClassFixture<M
 
         await SendAsync(200, Commit, Parts(Part("default", $"'then':[['put','large','{new string('v', 70_000)}']]")));
         string large = "{'id':'b'," + Parts(Part("default", "'then':[['get','large'],['put','x',1]]"))[1..];
-        string untrue = "{'id':'c'," + Parts(Part("default", "'if':[{'key':'k','version':0}]"))[1..];
+        string untrue =
+            "{'id':'c'," + Parts(Part("default", "'if':[{'key':'k','version':0}],'then':[['put','x',2]]"))[1..];
         for (int i = 0; i < 2; i++)
         {
             await SendAsync(200, Commit, large);
