@@ -51,6 +51,10 @@ public abstract class DumpContent
     /// </summary>
     public virtual LostRow? DescribeLoss(IStoreReader store, byte[] row) => null;
 
+    /// <summary>Returns new values for the rows that count others, in a dump that leaves damaged rows out.</summary>
+    public virtual IEnumerable<(byte[] Row, byte[] Value)> Recount(IStoreReader store, Func<byte[], bool> isLeftOut) =>
+        [];
+
     /// <summary>True for a record that an import writes, but that a running shard derives by itself.</summary>
     public virtual bool IsDerived(ReadOnlySpan<byte> key) => false;
 }

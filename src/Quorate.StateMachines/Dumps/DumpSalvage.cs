@@ -45,6 +45,7 @@ public sealed class DumpSalvage
             if (isLost) { salvage.NoteRow(rows.Key.ToArray()); }
         }
 
+        if (salvage._losses.Count + salvage._blocks.Count > 0) { salvage.Recount(); }
         return salvage;
     }
 
@@ -76,6 +77,14 @@ public sealed class DumpSalvage
     {
         standIn = null;
         return _standIns.Count > 0 && _standIns.TryGetValue(row.ToArray(), out standIn);
+    }
+
+    private void Recount()
+    {
+        foreach ((byte[] row, byte[] value) in _content.Recount(_view, _standIns.ContainsKey).ToList())
+        {
+            _standIns[row] = value;
+        }
     }
 
     private void NoteRow(byte[] row)

@@ -39,6 +39,10 @@ internal sealed class IndexDumpContent : DumpContent
     /// <inheritdoc/>
     public override LostRow? DescribeLoss(IStoreReader store, byte[] row) => LostRows.Describe(store, row);
 
+    /// <inheritdoc/>
+    public override IEnumerable<(byte[] Row, byte[] Value)> Recount(IStoreReader store, Func<byte[], bool> isLeftOut) =>
+        BucketRecount.Of(store, isLeftOut);
+
     private sealed class Needed(IReadView view, IDumpRecords rows) : IDumpRecords
     {
         public ReadOnlySpan<byte> Key => rows.Key;
