@@ -200,14 +200,38 @@ public sealed class ClusterBackupTests : IDisposable
         Assert.Contains("leaves out keyspace team", await ExpectAsync(ExitCode.Precondition, restore));
         await ExpectAsync(ExitCode.Ok, [.. restore, "--backup", id]);
         using var store = new DirectoryBackupStore(Place);
-        BackupManifest? forOne = await BackupChoice.ChooseAsync(
-            store, id: null, asOf: null, needsAll: false, TestContext.Current.CancellationToken);
-        Assert.Equal(id, forOne?.Id);
+        Assert.Equal((id, "20260101T000000Z-a"), (await ChoiceForAsync("cache"), await ChoiceForAsync("team")));
 
         // Now the keyspace was deleted.
         source.Notes = [];
         await WriteAsync(source, "20260103T000000Z-a");
         await ExpectAsync(ExitCode.Ok, "restore", Place, "--data-dir", In("b"));
+        Assert.Equal("20260101T000000Z-a", await ChoiceForAsync("team"));
+
+        async Task<string?> ChoiceForAsync(string keyspace) => (await BackupChoice.ChooseAsync(
+            store, id: null, asOf: null, keyspace, TestContext.Current.CancellationToken))?.Id;
+    }
+
+    [Fact]
+    public async Task The_last_backup_of_a_keyspace_outlasts_the_first_without_it_by_a_week()
+    {
+        CancellationToken stop = TestContext.Current.CancellationToken;
+        var source = new Source();
+        await WriteAsync(source, "20260101T000000Z-a");
+        string last = (await WriteAsync(source, "20260102T000000Z-a")).Id;
+
+        // Backups have failed for a month. Then the keyspace was deleted, and an empty one has taken its name.
+        source.Keyspaces[1] = Team with { Shard = 9 };
+        string next = (await WriteAsync(source, "20260201T000000Z-a")).Id;
+        await WriteAsync(source, "20260202T000000Z-a");
+        using var store = new DirectoryBackupStore(Place);
+        IReadOnlyList<StoredBackup> all = await BackupShelf.ListAsync(store, stop);
+        string[] expired = [.. all.SkipLast(1).Select(static one => one.Id)];
+        var end = new DateTime(2026, 2, 8, 0, 0, 0, DateTimeKind.Utc);
+
+        Assert.Equal(
+            [new(last, next, "team", end)], await LastBackups.FindAsync(store, all, expired, end.AddSeconds(-1), stop));
+        Assert.Empty(await LastBackups.FindAsync(store, all, expired, end, stop));
     }
 
     [Fact]

@@ -84,7 +84,7 @@ internal static class MemberRisks
         select new MemberRisk(
             SafetyLevel.Warning,
             $"{name} refuses clients and is in no new backup, because its restore is unfinished; if that was "
-            + "interrupted, repeat: quorate restore")
+            + "interrupted, repeat the same 'quorate restore' command")
         {
             IsOfKeyspace = true,
         };

@@ -21,12 +21,12 @@ internal static class BackupChoice
     /// <param name="store">The place.</param>
     /// <param name="id">The backup; null to choose one.</param>
     /// <param name="asOf">The time; null for now.</param>
-    /// <param name="needsAll">True if all keyspaces will be restored.</param>
+    /// <param name="only">The keyspace to restore; null for all. By default, the newest backup with it counts.</param>
     /// <param name="stop">Cancels the reads.</param>
     /// <returns>Null if the store is a file, or a directory without cluster backups.</returns>
     /// <exception cref="CliException">There is no such backup, or the operator must choose one.</exception>
     public static async Task<BackupManifest?> ChooseAsync(
-        IBackupStore store, string? id, AsOf? asOf, bool needsAll, CancellationToken stop)
+        IBackupStore store, string? id, AsOf? asOf, string? only, CancellationToken stop)
     {
         bool isLocal = store.IsDirectory;
         if (isLocal && id is null && BackupDirectory.IsAt(store.Place)) { return null; }
@@ -55,6 +55,14 @@ internal static class BackupChoice
         }
 
         if (asOf is not null) { candidates = Before(asOf, candidates, store.Place); }
+
+        // Backups go on while a keyspace is deleted or half restored, and its restore must stay repeatable.
+        if (asOf is null && only is not null && candidates.FindLastIndex(one => one.MayHave(only)) is >= 0 and var last
+            && candidates.Select(static one => one.Manifest?.Cluster).OfType<string>().Distinct().Count() == 1)
+        {
+            candidates = candidates[..(last + 1)];
+        }
+
         BackupManifest chosen = await BackupShelf.ReadAsync(store, candidates[^1].Stored.Id, stop);
         foreach (BackupManifest other in candidates.Select(static one => one.Manifest).OfType<BackupManifest>()
             .Reverse())
@@ -65,7 +73,7 @@ internal static class BackupChoice
                     ? $"Backup {chosen.Id} may have only a part of a transaction, but {other.Id} is as of one moment"
                 : chosen.LacksData && !other.LacksData
                     ? $"Backup {chosen.Id} lacks damaged data, which {other.Id} may have"
-                : needsAll && FindLeftOut(chosen, other) is { } keyspace
+                : only is null && FindLeftOut(chosen, other) is { } keyspace
                     ? $"Backup {chosen.Id} leaves out keyspace {keyspace}, which {other.Id} has"
                 : null;
             if (doubt is not null)
@@ -131,5 +139,7 @@ internal static class BackupChoice
     private sealed record Candidate(StoredBackup Stored, BackupManifest? Manifest)
     {
         public DateTime Moment => Manifest is null ? Stored.Started : MomentOf(Manifest);
+
+        public bool MayHave(string keyspace) => Manifest?.Keyspaces.Any(one => one.Settings.Name == keyspace) != false;
     }
 }

@@ -19,12 +19,12 @@ internal sealed class ChosenBackup(IBackupStore store, BackupManifest manifest) 
     /// <summary>Chooses a backup by its id or time, or else the newest. The result owns the store.</summary>
     /// <inheritdoc cref="BackupChoice.ChooseAsync"/>
     public static async Task<ChosenBackup?> OpenAsync(
-        IBackupStore store, string? id, AsOf? asOf, bool needsAll, CancellationToken stop)
+        IBackupStore store, string? id, AsOf? asOf, string? only, CancellationToken stop)
     {
         BackupManifest? manifest = null;
         try
         {
-            manifest = await BackupChoice.ChooseAsync(store, id, asOf, needsAll, stop);
+            manifest = await BackupChoice.ChooseAsync(store, id, asOf, only, stop);
             return manifest is null ? null : new(store, manifest);
         }
         finally

@@ -121,7 +121,7 @@ internal sealed class ScheduleRunner(
         {
             // Another member may have deleted some of its files as those of an unfinished backup.
             LogFailure(location, id, name, "the member lost its claim before the backup was recorded");
-            await PruneAsync(location, [id], proof: null, stop);
+            await PruneAsync(location, [id], retained: [], stop);
             return false;
         }
 
@@ -139,7 +139,7 @@ internal sealed class ScheduleRunner(
         // The backup that an unfinished restore reads may be the only one with its keyspace.
         (ImmutableArray<string> gone, string problem) = manifest.Notes.Any(ClusterContents.IsRestoringNote)
             ? ([], "A restore is unfinished, so this backup lacks its keyspace, and no older backup was deleted.")
-            : await PruneAsync(location, state.Obsolete, proof: id, stop);
+            : await PruneAsync(location, state.Obsolete, state.Retained[..(state.Retained.IndexOf(id) + 1)], stop);
         await ReportAsync(new ScheduleStep.Pruned(id, gone, problem), stop);
         return true;
     }
@@ -172,11 +172,12 @@ internal sealed class ScheduleRunner(
         }
     }
 
-    // Deletes backups, but only while the location shows the good backup "proof". A backup counts as gone only when a
+    // Deletes backups, but only while the location shows the last retained one. A backup counts as gone only when a
     // listing lacks it, so the next run also deletes what a member without a claim has added meanwhile.
     private async Task<(ImmutableArray<string> Gone, string Error)> PruneAsync(
-        S3Folder location, ImmutableArray<string> ids, string? proof, CancellationToken stop)
+        S3Folder location, ImmutableArray<string> ids, ImmutableArray<string> retained, CancellationToken stop)
     {
+        string? proof = retained.LastOrDefault();
         ImmutableArray<string> gone = [];
         try
         {
@@ -188,7 +189,14 @@ internal sealed class ScheduleRunner(
                 throw new IOException($"{location} does not list the new backup, so no older one was deleted.");
             }
 
-            foreach (string id in ids.Where(stored.ContainsKey))
+            StoredBackup[] own =
+            [
+                .. ids.Union(retained).Where(id => stored.GetValueOrDefault(id) is { IsComplete: true })
+                    .OrderBy(id => id == proof).ThenBy(static id => id, StringComparer.Ordinal)
+                    .Select(id => stored[id]),
+            ];
+            List<LastBackup> kept = await LastBackups.FindAsync(store, own, ids, node.AgreedTime.UtcDateTime, stop);
+            foreach (string id in ids.Where(id => stored.ContainsKey(id) && !kept.Any(one => one.Needs(id))))
             {
                 await BackupShelf.DeleteAsync(store, stored[id], stop);
                 log.Write(LogSeverity.Info, "backup-deleted", new("backup", id), new("location", location.ToString()));
@@ -208,7 +216,7 @@ internal sealed class ScheduleRunner(
                 if (!stored.ContainsKey(id)) { gone = gone.Add(id); }
             }
 
-            return (gone, "");
+            return (gone, Summary(string.Join(' ', kept.Select(static one => one.Note))));
         }
         catch (IOException e)
         {

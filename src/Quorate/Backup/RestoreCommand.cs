@@ -64,7 +64,7 @@ internal sealed class RestoreCommand
 
     private readonly Option<string?> _keyspace = new("--keyspace")
     {
-        Description = "Restore only this keyspace of the source. Default: all keyspaces.",
+        Description = "Restore only this keyspace, from the newest backup that has it. Default: all keyspaces.",
         HelpName = "name",
     };
 
@@ -108,11 +108,11 @@ internal sealed class RestoreCommand
         options.FirstOrDefault(option => parsed.GetResult(option) is { Implicit: false });
 
     private static async Task<ChosenBackup?> OpenAsync(
-        string source, string? id, AsOf? asOf, bool needsAll, BackupKeys keys, CancellationToken stop)
+        string source, string? id, AsOf? asOf, string? only, BackupKeys keys, CancellationToken stop)
     {
         (string place, id) = Places.Locate(source, id);
         if (asOf is not null && id is not null) { throw AsOfOption.NoPlace(source); }
-        ChosenBackup? backup = await ChosenBackup.OpenAsync(Places.Open(place, keys), id, asOf, needsAll, stop);
+        ChosenBackup? backup = await ChosenBackup.OpenAsync(Places.Open(place, keys), id, asOf, only, stop);
         return asOf is not null && backup is null ? throw AsOfOption.NoPlace(source) : backup;
     }
 
@@ -197,8 +197,7 @@ internal sealed class RestoreCommand
             using ChosenBackup? backup =
                 export is not null ? await ExportAsync(request.Source!, masters, export.FullName, progress, stop)
                 : request.Source is null ? null
-                : await OpenAsync(
-                    request.Source, parsed.GetValue(_id), asOf, parsed.GetValue(_keyspace) is null, keys, stop);
+                : await OpenAsync(request.Source, parsed.GetValue(_id), asOf, parsed.GetValue(_keyspace), keys, stop);
             progress.Clear();
             if (backup is not null && (asOf is not null || parsed.GetValue(_keyspace) is not null))
             {

@@ -146,6 +146,7 @@ internal static class ScheduleCommand
     // Waits for an attempt that began after the request, so that it has all earlier writes.
     private static async Task<ExitCode> RunAsync(ParseResult parsed, Cluster cluster, CancellationToken stop)
     {
+        string[] restoring = await cluster.RestoringAsync(stop);
         ScheduleResponse schedule = await cluster.CallAsync(Rpcs.ScheduleRun, stop);
         long earlier = schedule.Attempts;
         long idleSince = Environment.TickCount64;
@@ -168,6 +169,12 @@ internal static class ScheduleCommand
             if (failure is not null) { throw new CliException(ExitCode.Failed, failure); }
             await Task.Delay(PollInterval, stop);
             schedule = await cluster.CallAsync(Rpcs.ScheduleShow, stop);
+        }
+
+        foreach (string name in restoring.Union(await cluster.RestoringAsync(stop)))
+        {
+            parsed.InvocationConfiguration.Error.WriteLine(TerminalText.Clean(
+                $"Warning: Keyspace {name} was being restored. No backup includes it until that restore has ended."));
         }
 
         ScheduledBackup done = schedule.LastSuccess!;
@@ -254,6 +261,19 @@ internal static class ScheduleCommand
     {
         public Task<ScheduleResponse> CallAsync(Rpc<ScheduleRequest, ScheduleResponse> rpc, CancellationToken stop) =>
             VerbCalls.CallAsync(Client, rpc, new ScheduleRequest(), Timeout, isWrite: rpc != Rpcs.ScheduleShow, stop);
+
+        public async Task<string[]> RestoringAsync(CancellationToken stop)
+        {
+            try
+            {
+                KeyspaceListResponse list = await Client.CallAsync(Rpcs.KeyspaceList, new(), Timeout, stop);
+                return [.. list.Keyspaces.Where(static one => one.Restoring).Select(static one => one.Name)];
+            }
+            catch (RpcFailure)
+            {
+                return []; // The calls about the schedule report a cluster that does not answer.
+            }
+        }
 
         public void Print(ScheduleResponse schedule, IEnumerable<string> lines)
         {

@@ -82,7 +82,7 @@ public sealed class ObjectBackupTests
         await PutAsync(client, "replaced", 300_000);
         await cluster.RunAsync($"backup --all --to {place}");
         using ChosenBackup? second = await ChosenBackup.OpenAsync(
-            Places.Open(place, BackupKeys.None), id: null, asOf: null, needsAll: true, Stop);
+            Places.Open(place, BackupKeys.None), id: null, asOf: null, only: null, Stop);
         Assert.Equal(new(400_000, 300_000), second!.Find("s3").Chunks! with { SharedSince = null });
         Assert.NotNull(second.Manifest.SharedSince);
         await ExpectAsync(ExitCode.Ok, "Deleted 0 ", $"backup prune {place}");
@@ -143,6 +143,11 @@ public sealed class ObjectBackupTests
         await CheckAsync(restored, "r");
         using KindConnection reader = restored.Connect(Kind, "r");
         Assert.Equal(["kept"], (await reader.SucceedAsync("GET /list")).All("Key"));
+
+        // The bucket counts exactly the object that is left.
+        Assert.Equal(409, (await reader.InsistAsync("DELETE /list")).Status);
+        await reader.SucceedAsync("DELETE /list/kept");
+        await reader.SucceedAsync("DELETE /list");
     }
 
     [Fact]
@@ -176,13 +181,20 @@ public sealed class ObjectBackupTests
         await cluster.RunAsync("keyspace delete s3 --yes");
         using RpcClient admin = cluster.Admin("a");
         await admin.CallAsync(Rpcs.RestoreBegin, new() { Name = "s3", Kind = "s3", Id = 2 }, Eventually.Deadline);
-        await cluster.TryRunAsync("backup schedule run");
+        Assert.Matches("Keyspace s3 was being restored", (await cluster.TryRunAsync("backup schedule run")).Output);
         await Eventually.HoldsAsync(async () =>
         {
             Assert.Matches("no older backup was deleted", (await cluster.TryRunAsync("backup schedule show")).Output);
             Assert.Matches("s3 refuses clients", (await cluster.TryRunAsync("cluster status")).Output);
         });
         Assert.True(Directory.Exists(whole));
+
+        // A restore that has cleaned up after itself leaves no trace, but the same command still finds its backup.
+        await cluster.RunAsync("keyspace delete s3 --yes", "backup schedule run");
+        await Eventually.HoldsAsync(async () =>
+            Assert.Matches("is the last with keyspace s3", (await cluster.TryRunAsync("backup schedule show")).Output));
+        await cluster.RunAsync($"restore {place} --keyspace s3");
+        await CheckAsync(cluster, "a");
     }
 
     [Fact]
