@@ -100,6 +100,12 @@ public sealed record NodeConfig
     /// </summary>
     public bool ElectsAtOnce { get; init; }
 
+    /// <summary>
+    /// True if a member keeps handing leaderships over while its disk is nearly full. Default: true. It is false in the
+    /// simulator's recorded seeds.
+    /// </summary>
+    public bool HandsOverWhileFull { get; init; } = true;
+
     /// <summary>Most bytes of commands in one entry; a single larger command still goes alone. Default: 1 MiB.</summary>
     public int MaxEntryBytes { get; init; } = 1024 * 1024;
 

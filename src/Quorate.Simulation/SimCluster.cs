@@ -438,7 +438,12 @@ public sealed partial class SimCluster : IDisposable
         Buggify? buggify = Options.Buggify && !_isHealed ? new(Seed, random) : null;
         if (buggify is not null) { _buggified.Add(buggify); }
         NodeConfig config = Options.ConfigOf(node, (shard, kind) => CreateMachine(shard, kind, node), _shards, buggify);
-        return config with { FreshNode = UnusedSpare, Wal = Options.WalOf(node, Seed) };
+        return config with
+        {
+            FreshNode = UnusedSpare,
+            Wal = Options.WalOf(node, Seed),
+            HandsOverWhileFull = Seed >= VerdictCheck.FirstSeed,
+        };
     }
 
     // A spare that has never been a member of the first shard; none if there is none left: then nobody may be added.

@@ -74,6 +74,36 @@ public sealed class HandOverTests
         Assert.Equal((Role.Leader, term), (status.Role, status.Term));
     }
 
+    // Goal: a member that becomes the leader after its disk has filled hands over too, unless all disks are full.
+    [Fact]
+    public void A_leader_whose_disk_is_nearly_full_hands_over_to_a_member_with_room()
+    {
+        using var cluster = SimCluster.Start(1_530_000_000, new() { ClusterGroup = true, PlacesCopies = true });
+        RunFor(5);
+        SimNode first = cluster.LeaderOf(ShardId.First)!;
+        SimNode full = cluster.Nodes.First(node => node != first);
+        Fill(full);
+        RunFor(3);
+        ReplicaId replica = full.Core!.StatusOf(ShardId.First)!.Replica;
+        first.Do(core => core.TransferLeadership(ShardId.First, replica));
+        cluster.RunUntil(c => c.LeaderOf(ShardId.First) == full, TimeSpan.FromSeconds(5));
+        cluster.RunUntil(c => c.LeaderOf(ShardId.First) is { } now && now != full, TimeSpan.FromSeconds(10));
+
+        foreach (SimNode node in cluster.Nodes) { Fill(node); }
+        RunFor(5);
+        Term term = full.Core.StatusOf(ShardId.First)!.Term;
+        RunFor(10);
+        Assert.Equal(term, full.Core.StatusOf(ShardId.First)!.Term);
+
+        static void Fill(SimNode node) => node.Disk.QuotaBytes = node.Disk.UsedBytes() / 20 * 21;
+
+        void RunFor(int seconds)
+        {
+            long until = cluster.Now + (seconds * 1_000_000);
+            cluster.RunUntil(c => c.Now >= until, TimeSpan.FromSeconds(seconds + 1));
+        }
+    }
+
     private static SimNode StallLeader(SimCluster cluster)
     {
         cluster.RunUntil(

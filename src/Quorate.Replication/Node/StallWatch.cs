@@ -4,7 +4,7 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Detects that the disk does not finish a write and fsync of the log, and hands leaderships over meanwhile. Such a
-/// leader still sends heartbeats, so no follower would replace it.
+/// leader still sends heartbeats, so no follower would replace it. The same holds while the disk is nearly full.
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="placement">Exchanges loads with the other members; null if the node does not.</param>
@@ -15,6 +15,7 @@ internal sealed class StallWatch(NodeCore node, PlacementRunner? placement)
     private readonly long[] _awaited = new long[2 * node.Loops.Length]; // What each lane had submitted at _since.
     private long _since;
     private long _nextHandOver;
+    private bool _isFull;
 
     /// <summary>True from a batch that exceeds the limit until one meets it or none is left. Any thread.</summary>
     public bool IsStalled { get; private set; }
@@ -34,7 +35,14 @@ internal sealed class StallWatch(NodeCore node, PlacementRunner? placement)
             Change(isStalled: true);
         }
 
-        if (IsStalled && node.Now >= _nextHandOver) { node.Control(HandOver); }
+        if (_isFull != (node.DiskNearlyFull && node.Config.HandsOverWhileFull))
+        {
+            _isFull = !_isFull;
+            placement?.ReportLoadSoon();
+            _nextHandOver = node.Now + node.Config.Raft.ElectionTicks;
+        }
+
+        if ((IsStalled || _isFull) && node.Now >= _nextHandOver) { node.Control(HandOver); }
     }
 
     private bool AreAwaitedDurable()
@@ -69,9 +77,18 @@ internal sealed class StallWatch(NodeCore node, PlacementRunner? placement)
     {
         // A transfer that fails holds up proposals for one election timeout.
         _nextHandOver = node.Now + (3L * node.Config.Raft.ElectionTicks);
+
+        // A member that is full too, or in maintenance, would hand the leadership back.
+        NodeId[] willing = placement?.WillingLeaders() ?? [];
         foreach (ShardId shard in node.Shards)
         {
             if (node.Find(shard) is not { HoldsLeadership: true } replica) { continue; }
+            if (!IsStalled)
+            {
+                replica.TransferToBest(voter => CanLead(replica, voter) && willing.Contains(replica.PlaceOf(voter)));
+                continue;
+            }
+
             ReplicaId[] able = [.. replica.Membership.Voters.Where(voter => CanLead(replica, voter))];
 
             // This member cannot store a vote. Without a quorum of others the shard would lose its reads too.

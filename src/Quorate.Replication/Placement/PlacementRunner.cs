@@ -151,6 +151,13 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     public bool RefusesWrites(NodeId member) =>
         _loads.GetValueOrDefault(member) is { Pressure: >= PlacementPlan.Refuses };
 
+    /// <summary>The members that have last reported that they accept writes, and whose mode lets them lead.</summary>
+    public NodeId[] WillingLeaders() => node.Map.Placements is not { } table ? [] :
+    [
+        .. Facts(table).Where(static member => member is { Mode: MemberMode.Full, Load.RefusesWrites: false })
+            .Select(static member => member.Node),
+    ];
+
     /// <summary>All members as this node knows them. Who leads the cluster's group hears all; the others hear of each other only by what they tell.</summary>
     public ImmutableArray<NodeFacts> Facts(PlacementTable table)
     {
