@@ -114,7 +114,7 @@ public sealed class FullDiskTests : IDisposable
     }
 
     [Fact]
-    public async Task A_member_with_a_nearly_full_disk_is_refused_as_a_leader()
+    public async Task Member_commands_do_not_rely_on_a_member_with_a_nearly_full_disk()
     {
         using var cluster = new ClusterProcesses(
             3, "start", Directory.CreateTempSubdirectory("quorate-conformance-").FullName,
@@ -130,6 +130,13 @@ public sealed class FullDiskTests : IDisposable
             () => Tool.Quorate("member", "move-leader", cluster.Servers[2].Name, "--endpoints", cluster.Endpoints)
                 .Error.Contains("is nearly full", StringComparison.Ordinal),
             "a refusal");
+
+        string[] healthy = [cluster.Servers[1].Name, "--endpoints", cluster.Endpoints];
+        Assert.Contains(
+            $"together with {cluster.Servers[2].Name}",
+            Tool.Quorate(["member", "maintenance", .. healthy, "--for", "1m"]).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "is needed for a quorum", Tool.Quorate(["member", "remove", .. healthy]).Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -100,6 +100,13 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
             return RpcErrors.CannotLeave(reason);
         }
 
+        if (safety.AsksMembers
+            && await safety.WithReportsAsync(only: null, call.Stop).ConfigureAwait(false) is { } facts
+            && DiskSafety.AgainstRemoval(facts, new(request.ID)) is { } need)
+        {
+            return RpcErrors.CannotLeave(need);
+        }
+
         if (await AskVolumes(new(request.ID), call).ConfigureAwait(false) is { } objection) { return objection; }
         if (await ProposeRemoval(request.ID, call).ConfigureAwait(false) is { } error) { return error; }
         var response = new MemberRemoveResponse { Header = served.ClusterHeader() };
@@ -131,18 +138,27 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
             return RpcErrors.CannotMove(objection);
         }
 
-        if (await safety.LocalAsync().ConfigureAwait(false) is { } known
-            && known.Placement.Nodes.Any(member => member.Node == to && member.Load is { RefusesWrites: true }))
+        if (await AskSuccessor(to, call).ConfigureAwait(false) is { } problem)
         {
-            return RpcErrors.CannotMove(
-                $"the disk of {known.NameOf(to)} is nearly full or does not respond, so writes would stop; choose "
-                + "another member");
+            return RpcErrors.CannotMove($"{problem}; choose another member");
         }
 
         // A transfer to the leader itself pins it.
         return await _node.HandOverAsync(_shard, to).ConfigureAwait(false)
             ? RpcResult.Of(new MoveLeaderResponse())
             : RpcErrors.LeaderTransferTimedOut;
+    }
+
+    // The loads that members exchange are seconds old, so the member itself is asked.
+    private async ValueTask<string?> AskSuccessor(NodeId member, RpcCall call)
+    {
+        bool isConnected = await safety.ReachesAsync(member, call.Stop).ConfigureAwait(false);
+        if (await safety.WithReportsAsync(member, call.Stop).ConfigureAwait(false) is not { } facts) { return null; }
+        return !isConnected || (facts.Reports is { Count: 0 } && !facts.IsReachable(member))
+            ? $"the leader cannot reach {facts.NameOf(member)}, so nothing was changed"
+            : DiskSafety.HasProblem(facts, member)
+                ? $"the disk of {facts.NameOf(member)} is nearly full or does not respond, so writes would stop"
+                : null;
     }
 
     // The cluster's records show where volumes are, but only a volume knows which replicas have its files.

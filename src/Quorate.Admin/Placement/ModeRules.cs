@@ -74,7 +74,9 @@ internal static class ModeRules
         HashSet<NodeId> away =
         [
             node,
-            .. facts.Placement.Nodes.Where(static one => one.Mode == MemberMode.Maintenance || !one.IsHeard)
+            .. facts.Placement.Nodes
+                .Where(one => one.Mode == MemberMode.Maintenance || !one.IsHeard
+                    || (facts.Reports is not null && DiskSafety.HasProblem(facts, one.Node)))
                 .Select(static one => one.Node),
         ];
 
@@ -91,8 +93,9 @@ internal static class ModeRules
             .. lost.SelectMany(static group => group.Voters).Where(one => one != node && away.Contains(one))
                 .Distinct().Select(facts.NameOf).Order(StringComparer.Ordinal),
         ];
+        const string States = "in maintenance, unreachable, or with a full or stalled disk";
         return $"If {facts.NameOf(node)} goes offline"
-            + (others is [] ? "" : $" together with {string.Join(", ", others)} (in maintenance or unreachable)")
+            + (others is [] ? "" : $" together with {string.Join(", ", others)} ({States})")
             + $", these keyspaces lose their quorum: {string.Join(", ", keyspaces.Take(MaxNamed))}"
             + (keyspaces.Length > MaxNamed ? " and others." : ".");
     }

@@ -111,7 +111,10 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
         }
 
         if (await records.CatchUp(call).ConfigureAwait(false) is { } behind) { return behind; }
-        if (await safety.LocalAsync().ConfigureAwait(false) is not { } facts) { return RpcErrors.ClusterRecordsMove; }
+        SafetyFacts? facts = await (mode == MemberMode.Maintenance
+            ? safety.WithReportsAsync(only: null, call.Stop)
+            : safety.LocalAsync()).ConfigureAwait(false);
+        if (facts is null) { return RpcErrors.ClusterRecordsMove; }
         var response = new MemberModeResponse { Header = served.ClusterHeader() };
 
         // The state machine refuses an unknown member.

@@ -20,7 +20,16 @@ internal sealed class SafetySurvey(MemberServices self)
     private static readonly TimeSpan SurveyTime = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MapTime = TimeSpan.FromSeconds(3);
 
+    // A guard leaves time for its command within the five seconds that etcdctl waits.
+    private static readonly TimeSpan GuardTime = TimeSpan.FromSeconds(2);
+
     private readonly INodeClient _node = self.Node;
+
+    /// <summary>True if <see cref="WithReportsAsync"/> gets reports.</summary>
+    public bool AsksMembers => IsServer && _node.Level >= SafetyQuestion.Level && _node.ShardCalls is not null;
+
+    // The guards of simulated members ask nobody, so that recorded seeds keep their runs.
+    private bool IsServer => self is RpcServerOptions;
 
     /// <summary>The facts that this member has without asking anyone.</summary>
     public async Task<SafetyFacts?> LocalAsync()
@@ -30,7 +39,8 @@ internal sealed class SafetySurvey(MemberServices self)
         // A member that does not lead learns of another's silence only after several seconds.
         IEnumerable<NodeFacts> members = report.Nodes.Select(
             member => member.IsHeard && !_node.IsConnectedTo(member.Node) ? member with { Silence = 1 } : member);
-        return new((report with { Nodes = [.. members] }).Current())
+        report = (report with { Nodes = [.. members] }).Current();
+        return new(report with { Shrinking = FindShrinking(report) })
         {
             Names = MemberNames.Of(_node).Records.ToDictionary(static one => one.Key, static one => one.Value.Name),
             Kinds = self.Kinds.Catalog,
@@ -38,6 +48,37 @@ internal sealed class SafetySurvey(MemberServices self)
             Now = _node.AgreedTime.ToUnixTimeMilliseconds(),
             MaxLag = SafetyFacts.MaxLagFor(self.ElectionTimeout),
         };
+    }
+
+    /// <summary>The local facts, with the reports of the members that answer at once.</summary>
+    /// <param name="only">The one member to ask; null for all that are reachable.</param>
+    /// <param name="stop">Gives up.</param>
+    public async Task<SafetyFacts?> WithReportsAsync(NodeId? only, CancellationToken stop)
+    {
+        SafetyFacts? facts = await LocalAsync().ConfigureAwait(false);
+        if (facts is null || !AsksMembers) { return facts; }
+        using CancellationTokenSource time = _node.Time.Limit(GuardTime, stop);
+        IEnumerable<NodeId> members = only is { } one
+            ? [one]
+            : facts.Placement.Nodes.Where(static member => member.IsHeard).Select(static member => member.Node);
+        return facts with
+        {
+            Reports = await AskAllAsync(
+                members, (member, end) => SafetyQuestion.AskAsync(self, member, end), time.Token).ConfigureAwait(false),
+        };
+    }
+
+    /// <summary>True if this member has a connection to another, or gets one soon, as after a restart.</summary>
+    public async Task<bool> ReachesAsync(NodeId member, CancellationToken stop)
+    {
+        using CancellationTokenSource time = _node.Time.Limit(GuardTime, stop);
+        while (IsServer && !_node.IsConnectedTo(member))
+        {
+            if (time.IsCancellationRequested) { return false; }
+            await Task.Delay(ClusterRecords.BetweenAttempts, _node.Time, CancellationToken.None).ConfigureAwait(false);
+        }
+
+        return true;
     }
 
     /// <summary>The volumes that have a replica on a member; none in the simulator, where this has no doors.</summary>
@@ -116,6 +157,26 @@ internal sealed class SafetySurvey(MemberServices self)
                 // The fact stays unknown.
             }
         }
+    }
+
+    // A removed member votes until its shards have released it, and the map learns of that a moment later.
+    private HashSet<ShardId> FindShrinking(PlacementReport report)
+    {
+        Dictionary<NodeId, bool> isHeard =
+            report.Nodes.ToDictionary(static member => member.Node, static member => member.IsHeard);
+        return
+        [
+            .. from shard in report.Table.All
+               where shard.Members.Any(one => !isHeard.ContainsKey(one.Node))
+               let voters = shard.Members.Where(static one => one.Part == ReplicaPart.Voter)
+                   .Select(static one => one.Node).ToArray()
+               where !voters.All(isHeard.ContainsKey) && HasQuorum([.. voters.Where(isHeard.ContainsKey)])
+               where HasQuorum(voters) || _node.StatusOf(shard.Shard) is { Leader.IsNone: false }
+               select shard.Shard,
+        ];
+
+        bool HasQuorum(NodeId[] voters) =>
+            2 * voters.Count(one => isHeard.GetValueOrDefault(one, _node.IsConnectedTo(one))) > voters.Length;
     }
 
     private async Task<HeldChunks[]?> ChunksAsync(ShardId volume, bool isFresh, CancellationToken stop)

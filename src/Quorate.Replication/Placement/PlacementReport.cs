@@ -53,6 +53,9 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// <summary>Shards whose leader has changed a moment ago.</summary>
     public IReadOnlySet<ShardId> Resting { get; init; } = ImmutableSortedSet<ShardId>.Empty;
 
+    /// <summary>Shards that are known to work, although the map has their quorum rely on a removed member.</summary>
+    public IReadOnlySet<ShardId> Shrinking { get; init; } = ImmutableSortedSet<ShardId>.Empty;
+
     /// <summary>Who leads the cluster's group, or none.</summary>
     public NodeId Leader { get; init; }
 
@@ -103,7 +106,8 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
                     .. shard.Wanted.Where(static one => one.Part == ReplicaPart.None).Select(static one => one.Node),
                     .. voters.Where(voter => Table.IsStandby(voter) && shard.Wanted.All(one => one.Node != voter)),
                 ],
-                HasMajority: 2 * heard > voters.Length, IsShort: heard < (shard.Copies == 0 ? full : shard.Copies))
+                HasMajority: 2 * heard > voters.Length || Shrinking.Contains(shard.Shard),
+                IsShort: heard < (shard.Copies == 0 ? full : shard.Copies))
             {
                 WithoutLabel = shard.Label.Length == 0 ? [] : [.. members.Select(static member => member.Node)
                     .Where(node => Table.Traits.GetValueOrDefault(node)?.Labels.Satisfies(shard.Label) == false)],

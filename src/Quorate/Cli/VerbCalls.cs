@@ -3,6 +3,7 @@ using Quorate.Client;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Host;
+using Quorate.Placements;
 
 namespace Quorate.Cli;
 
@@ -43,8 +44,8 @@ internal static class VerbCalls
                 if (isWrite) { throw Explain(e, isWrite); }
                 throw new CliException(
                     CliException.CodeOf(e, isWrite),
-                    $"{e.Message} (the member has no leader: it is cut off, or the cluster has lost its quorum; "
-                    + "choose a member of the majority with --endpoints)", e);
+                    $"{e.Message} (the member has no leader: it is cut off, or the cluster has lost its quorum). If "
+                    + $"--endpoints lacks a running member, add it. {QuorumAdvice.Remedy}", e);
             }
 
             throw Explain(e, isWrite);

@@ -74,9 +74,12 @@ internal static class MemberCommand
         verb.SetAction(async (parsed, cancellationToken) =>
         {
             using RpcClient client = Common.Client(parsed, endpoints);
-            MemberAddResponse response = await MemberCalls.AddAsync(
-                client, PeerUrlsOf(parsed, urls), parsed.GetValue(learner), Common.TimeoutOf(parsed, timeout),
-                cancellationToken);
+            (string[] peerUrls, TimeSpan wait) = (PeerUrlsOf(parsed, urls), Common.TimeoutOf(parsed, timeout));
+
+            // Without a quorum, this read fails with advice, while the write would have an unknown outcome.
+            await MemberCalls.ListAsync(client, wait, cancellationToken);
+            MemberAddResponse response =
+                await MemberCalls.AddAsync(client, peerUrls, parsed.GetValue(learner), wait, cancellationToken);
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (Common.IsJson(parsed, format)) { KvOutput.Json(output, response); }
             else
@@ -173,7 +176,8 @@ internal static class MemberCommand
         var verb = new Verb(
             "move-leader",
             "Transfer leadership to a member. Without --keyspace, the endpoints must include the current leader. Exit "
-            + "code 3 if there is no such voting member, or if it is being drained or in maintenance.",
+            + "code 3 if there is no such voting member, or if it is unreachable, being drained, in maintenance or out "
+            + "of disk space.",
             "quorate member move-leader b --endpoints http://10.0.0.1:2379,http://10.0.0.2:2379",
             "quorate member move-leader n2 --keyspace redis")
         {
@@ -185,6 +189,7 @@ internal static class MemberCommand
             TimeSpan wait = Common.TimeoutOf(parsed, timeout);
             using RpcClient client = Common.Client(parsed, endpoints);
             FrontDoors.Etcd.Protos.Member to = await MemberCalls.FindAsync(client, parsed.GetValue(member)!, wait, cancellationToken);
+            CliException? failure = null;
             Uri? leader = await FindLeaderAsync(Common.EndpointUris(parsed, endpoints), cluster: null);
 
             // Without a name, the advertised URLs could serve another keyspace than the endpoints do.
@@ -196,7 +201,7 @@ internal static class MemberCommand
                 leader = await FindLeaderAsync(advertised, list.Header.ClusterId);
             }
 
-            using RpcClient leading = access.Connect(leader ?? throw new CliException(
+            using RpcClient leading = access.Connect(leader ?? throw failure ?? new CliException(
                 ExitCode.Precondition, "no leader endpoint given; give all members with --endpoints"));
             var request = new MoveLeaderRequest { TargetID = to.ID };
             await VerbCalls.CallAsync(leading, Rpcs.MoveLeader, request, wait, isWrite: true, cancellationToken);
@@ -218,9 +223,10 @@ internal static class MemberCommand
                         bool leads = status.Leader == status.Header.MemberId && status.RaftIndex > 0;
                         if (leads && (cluster is null || cluster == status.Header.ClusterId)) { return url; }
                     }
-                    catch (CliException) when (cluster is not null)
+                    catch (CliException e)
                     {
-                        // The operator has not named this member, so it may be down.
+                        // A member may be down. That matters only if the operator has named it, and no other leads.
+                        if (cluster is null) { failure ??= e; }
                     }
                 }
 

@@ -109,9 +109,15 @@ public sealed class MemberPairTests : IAsyncDisposable
         await members[2].StopAsync();
         await DoAsync("cluster status", ExitCode.Unhealthy, "unreachable");
         await DoAsync("member drain b", ExitCode.Precondition);
+        await DoAsync(Lead, ExitCode.Precondition, "the leader cannot reach c");
         string refusal = await DoAsync("member remove b", ExitCode.Precondition, "First start c");
         await DoAsync(AdviceIn(refusal) + " --no-wait");
         await DoAsync("member remove b --no-wait");
+
+        // The map still lists b as one of two voters for a moment.
+        using RpcClient client = _servers.Client("a");
+        PlacementStatusResponse status = await client.CallAsync(Rpcs.PlacementStatus, new(), Eventually.Deadline);
+        Assert.Equal(0, status.WithoutMajority);
     }
 
     private static string AdviceIn(string text) => text.Split(": quorate ")[^1].Trim();

@@ -176,6 +176,16 @@ public sealed class SafetyModelTests
         Assert.NotNull(ChunkSafety.AgainstDrain(Down(degraded, 3), new(3)));
     }
 
+    [Fact]
+    public void A_working_member_cannot_leave_a_quorum_to_a_full_disk()
+    {
+        SafetyFacts full = Reporting(Cluster(), 3, static one => one with { DiskProblem = "the disk is full" });
+        Assert.Null(DiskSafety.AgainstRemoval(Cluster(), new(2)));
+        Assert.Contains("the disk of 3", DiskSafety.AgainstRemoval(full, new(2)), StringComparison.Ordinal);
+        Assert.Null(DiskSafety.AgainstRemoval(full, new(3)));
+        Assert.Null(DiskSafety.AgainstRemoval(Down(full, 2), new(2)));
+    }
+
     [Theory]
     [InlineData(3, false, false)]
     [InlineData(2, false, true)]
