@@ -5,7 +5,7 @@ namespace Quorate.Backup;
 /// <param name="Next">The first backup without the keyspace. It stays too, because it dates the loss.</param>
 /// <param name="Keyspace">The keyspace.</param>
 /// <param name="Until">When the retention may delete both.</param>
-internal sealed record LastBackup(string Id, string Next, string Keyspace, DateTime Until)
+internal sealed record KeptBackup(string Id, string Next, string Keyspace, DateTime Until)
 {
     /// <summary>The sentence for the operator.</summary>
     public string Note =>
@@ -30,11 +30,11 @@ internal static class LastBackups
     /// <param name="expired">The ids of those that the retention would delete.</param>
     /// <param name="now">The time in UTC.</param>
     /// <param name="stop">Cancels the reads.</param>
-    public static async Task<List<LastBackup>> FindAsync(
+    public static async Task<List<KeptBackup>> FindAsync(
         IBackupStore store, IReadOnlyList<StoredBackup> backups, IReadOnlyCollection<string> expired, DateTime now,
         CancellationToken stop)
     {
-        List<LastBackup> found = [];
+        List<KeptBackup> found = [];
         foreach ((StoredBackup backup, StoredBackup next) in backups.Zip(backups.Skip(1)))
         {
             if (!expired.Contains(backup.Id) || (now - next.Started).Duration() >= GracePeriod) { continue; }

@@ -195,7 +195,7 @@ internal sealed class ScheduleRunner(
                     .OrderBy(id => id == proof).ThenBy(static id => id, StringComparer.Ordinal)
                     .Select(id => stored[id]),
             ];
-            List<LastBackup> kept = await LastBackups.FindAsync(store, own, ids, node.AgreedTime.UtcDateTime, stop);
+            List<KeptBackup> kept = await LastBackups.FindAsync(store, own, ids, node.AgreedTime.UtcDateTime, stop);
             foreach (string id in ids.Where(id => stored.ContainsKey(id) && !kept.Any(one => one.Needs(id))))
             {
                 await BackupShelf.DeleteAsync(store, stored[id], stop);

@@ -3,13 +3,16 @@ using Quorate.Client;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Host;
-using Quorate.Placements;
 
 namespace Quorate.Cli;
 
 /// <summary>Calls of the verbs: failures become exit codes and sentences.</summary>
 internal static class VerbCalls
 {
+    /// <summary>What the operator can do about a lost quorum.</summary>
+    public const string QuorumRemedy =
+        "Start the unreachable members. If they are lost for good, run 'quorate recover', which first prints a plan.";
+
     private static readonly TimeSpan StatusTime = TimeSpan.FromSeconds(2);
 
     /// <summary>Calls one RPC.</summary>
@@ -45,7 +48,7 @@ internal static class VerbCalls
                 throw new CliException(
                     CliException.CodeOf(e, isWrite),
                     $"{e.Message} (the member has no leader: it is cut off, or the cluster has lost its quorum). If "
-                    + $"--endpoints lacks a running member, add it. {QuorumAdvice.Remedy}", e);
+                    + $"--endpoints lacks a running member, add it. {QuorumRemedy}", e);
             }
 
             throw Explain(e, isWrite);

@@ -10,8 +10,7 @@ namespace Quorate.Placements;
 internal static class QuorumAdvice
 {
     /// <summary>What the operator can do.</summary>
-    public const string Remedy =
-        "Start the unreachable members. If they are lost for good, run 'quorate recover', which first prints a plan.";
+    public const string Remedy = VerbCalls.QuorumRemedy;
 
     /// <summary>The finding when no member serves the keyspace that administers the cluster.</summary>
     public const string NoDefault = "No reachable member holds a replica of the keyspace default.";
