@@ -26,7 +26,7 @@ internal sealed class Handshake(Client client)
                 "direct_reply_to",
             ]).Select(static name => (name, FieldValue.Of(true)))))),
         ("cluster_name", FieldValue.Of(QueueKeyspace.ClusterName)),
-        ("platform", FieldValue.Of($"Quorate {typeof(Handshake).Assembly.GetName().Version?.ToString(2)}")),
+        ("platform", FieldValue.Of($"Quorate {typeof(Handshake).Assembly.GetName().Version?.ToString(3)}")),
         ("product", FieldValue.Of("RabbitMQ")), ("version", FieldValue.Of(QueueKeyspace.RabbitMqVersion)));
 
     private readonly Pending<Login> _login = new(client.Turns.Wake);
