@@ -44,12 +44,12 @@ declare -A soak=(
   [s3-clients]='A_further_S3_client'
   [samples]='Quorate.Apps.Tests Conformance.Tests.SampleTests.'
   [lessons]='.LessonTests.A_lesson_keeps_its_word Browser.Tests.LessonsTests.'
-  [lab]='Browser.Tests.LabTests. .PictureTests. .LabReplayTests. .LabRunTests.Only_with_a_model .LabTests.Load_is_judged
+  [lab]='Browser.Tests.LabTests. .PictureTests. .LabReplayTests.A_file_is_done_again
+    .LabRunTests.Only_with_a_model .LabTests.Load_is_judged
     .LabTests.The_load_deletes .LabTests.A_leader_that_is_cut_off_steps_down .LabTests.What_was_done_to_nodes'
   [accessibility]='.AccessibilityTests.'
-  [benchmarks]='Conformance.Tests.BenchTests. .MicrobenchmarkTests. .CheckerSizeTests.
+  [benchmarks]='Conformance.Tests.BenchTests.A_ Conformance.Tests.BenchTests.Keys_ .MicrobenchmarkTests. .CheckerSizeTests.
     .A_hundred_thousand_transactions .A_hundred_thousand_operations_are_checked'
-  [sweeps]='.SwarmTests.Every_seed_of_the_sweep .EtcdWorkloadTests.Every_seed_of_the_sweep'
   [installs]='InstallTests'
   [bench-scripts]='BenchScriptTests'
 )
@@ -61,6 +61,7 @@ parts=$(printf '%s\n' "${!soak[@]}" seeds redis8 rabbitmq portable wine cross-pu
 results="$(mktemp -d)"
 chmod 755 "$results" # One test starts the binary as another user.
 trap 'rm -rf "$results"' EXIT
+: >"$results/times"
 native=artifacts/ci/quorate
 built=
 compiler=quorate-$(pwd | cksum | cut -d' ' -f1)

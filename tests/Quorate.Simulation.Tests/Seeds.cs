@@ -21,7 +21,7 @@ namespace Quorate.Simulation.Tests;
 internal static class Seeds
 {
     /// <summary>Seeds of the scenario swarm that failed.</summary>
-    public static readonly ulong[] Regression =
+    private static readonly ulong[] Regression =
         [877, 1492, 1524, 4018, 6924, 8309, 11236, 21, 72, 192, 5000043, 5000220];
 
     /// <summary>Seeds of the scenario of keyspaces that failed.</summary>

@@ -2,12 +2,10 @@ using Xunit;
 
 namespace Quorate.Simulation.Tests.Sweeps;
 
-/// <summary>Seeds of the shared scenarios. Those of keyspaces and users have sweeps of their own.</summary>
+/// <summary>Seeds of the shared scenarios. Those of swarm, etcd, keyspaces and users have sweeps of their own.</summary>
 public sealed class PlatformSeedTests
 {
     [Theory]
-    [InlineData("swarm", 5)]
-    [InlineData("etcd", 5)]
     [InlineData("placements", 6)]
     [InlineData("planner", 4)]
     [InlineData("quorum-loss", 9)]
@@ -18,12 +16,6 @@ public sealed class PlatformSeedTests
     [InlineData("everything", 2)]
     [Trait("Category", "Long")]
     public void The_first_seeds_hold(string scenario, int seeds) => Sweep.First(scenario, seeds);
-
-    [Theory]
-    [InlineData("swarm")]
-    [InlineData("etcd")]
-    [Trait("Category", "Long")]
-    public void The_seeds_that_found_bugs_hold(string scenario) => Sweep.Run(scenario, Seeds.Regression);
 
     // The old region only serves, removes its standby members, or recovers too.
     [Fact]
