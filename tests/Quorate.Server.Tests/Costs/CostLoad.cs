@@ -6,7 +6,11 @@ namespace Quorate.Server.Tests.Costs;
 /// <param name="Name">Its row in the table.</param>
 /// <param name="SendAsync">Sends it, and checks the response.</param>
 /// <param name="Grows">What its work is known to grow with; null if it must not grow.</param>
-internal sealed record CostRequest(string Name, Func<Task> SendAsync, string? Grows = null);
+internal sealed record CostRequest(string Name, Func<Task> SendAsync, string? Grows = null)
+{
+    /// <summary>Runs before each measurement. Its work does not count.</summary>
+    public Func<Task>? PrepareAsync { get; init; }
+}
 
 /// <summary>The requests of one protocol, and the neighbors that they must not pay for.</summary>
 /// <param name="cluster">The cluster.</param>
@@ -16,6 +20,11 @@ internal abstract class CostLoad(SimKindCluster cluster, KindSample kind) : IDis
     private readonly List<KindConnection> _connections = [];
 
     public abstract IEnumerable<CostRequest> Requests { get; }
+
+    /// <summary>The size of the large values that requests prepare. It grows with the number of units.</summary>
+    public int LargeBytes { get; set; }
+
+    protected string LargeText => new('x', LargeBytes);
 
     protected KindConnection Client => field ??= Connect();
 

@@ -16,6 +16,12 @@ internal sealed class DynamoDbLoad(SimKindCluster cluster, KindSample kind, bool
     private const string Own = "'TableName':'own'";
     private const string Partition = "'KeyConditionExpression':'p = :p','ExpressionAttributeValues':{':p':{'S':'0'}}";
 
+    private const string Large = "'TableName':'other-0'";
+
+    private const string Neighbor = """
+        'KeyConditionExpression':'p = :p AND s < :p','ExpressionAttributeValues':{':p':{'S':'big'}}
+        """;
+
     private const string Index = """
         'GlobalSecondaryIndexes':[{'IndexName':'sorted','Projection':{'ProjectionType':'ALL'},
         'KeySchema':[{'AttributeName':'s','KeyType':'HASH'}]}]
@@ -53,6 +59,12 @@ internal sealed class DynamoDbLoad(SimKindCluster cluster, KindSample kind, bool
                 await AskAsync("DeleteTable", "'TableName':'short'");
             },
             Grows: isCopied ? "tables" : null),
+        new("Query beside a large item", () => CountAsync("Query", $"{Large},{Neighbor}", 1))
+        {
+            PrepareAsync = PutLargeAsync,
+        },
+        OfLarge("GetItem", ",'ProjectionExpression':'p'"),
+        OfLarge("UpdateItem", ",'UpdateExpression':'ADD n :n','ExpressionAttributeValues':{':n':{'N':'1'}}"),
     ];
 
     public override async Task PrepareAsync()
@@ -82,6 +94,20 @@ internal sealed class DynamoDbLoad(SimKindCluster cluster, KindSample kind, bool
     private static string Put(string key) => "{'PutRequest':{" + Item(key) + "}}";
 
     private Task<JsonNode> AskAsync(string operation, string fields) => Client.DemandAsync(operation, $"{{{fields}}}");
+
+    // An item is one row. Amazon also counts the capacity of such a request by the size of the whole item.
+    private CostRequest OfLarge(string operation, string fields) => new(
+        $"{operation} of one attribute of a large item", () => AskAsync(operation, $"{Large},{Key("big")}{fields}"),
+        Grows: "the item")
+    {
+        PrepareAsync = PutLargeAsync,
+    };
+
+    private async Task PutLargeAsync()
+    {
+        await AskAsync("PutItem", Large + ",'Item':{'p':{'S':'big'},'s':{'S':'a'}}");
+        await AskAsync("PutItem", $"{Large},'Item':{{{Fields("big")},'text':{{'S':'{LargeText}'}}}}");
+    }
 
     private async Task CountAsync(string operation, string fields, int count) =>
         Assert.Equal(count, (int)(await AskAsync(operation, fields))["Count"]!);

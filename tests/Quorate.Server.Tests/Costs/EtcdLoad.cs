@@ -13,6 +13,8 @@ namespace Quorate.Server.Tests.Costs;
 /// </summary>
 internal sealed class EtcdLoad : CostLoad
 {
+    private static readonly ByteString Large = Bytes("large/0");
+
     private readonly SimEtcdServer _server;
 
     public EtcdLoad(SimKindCluster cluster, KindSample kind)
@@ -38,6 +40,15 @@ internal sealed class EtcdLoad : CostLoad
             await Client.RpcAsync(Rpcs.LeaseRevoke, new LeaseRevokeRequest { ID = lease });
         }),
         new("put of a watched key", () => Client.RpcAsync(Rpcs.Put, EtcdDoor.NewPut("watched", "value"))),
+        OfLarge("get of only the key", () => Client.RpcAsync(Rpcs.Range, new() { Key = Large, KeysOnly = true })),
+        OfLarge("count", () => Client.RpcAsync(Rpcs.Range, new() { Key = Large, CountOnly = true })),
+        OfLarge("comparison of the version", async () =>
+        {
+            var compare = new Compare { Key = Large, Result = Compare.Types.CompareResult.Greater, Version = 0 };
+            Assert.True((await Client.RpcAsync(Rpcs.Txn, new() { Compare = { compare } })).Succeeded);
+        }),
+        OfLarge("put in place", () => PutAsync(["large/0"])),
+        OfLarge("delete", () => DeleteAsync("large")),
     ];
 
     public override async Task PrepareAsync()
@@ -58,6 +69,11 @@ internal sealed class EtcdLoad : CostLoad
     }
 
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
+
+    private CostRequest OfLarge(string name, Func<Task> send) => new($"{name} of a large value", send)
+    {
+        PrepareAsync = () => Client.RpcAsync(Rpcs.Put, EtcdDoor.NewPut("large/0", LargeText)),
+    };
 
     private async Task<long> GrantAsync() =>
         (await Client.RpcAsync(Rpcs.LeaseGrant, new LeaseGrantRequest { TTL = 3600 })).ID;

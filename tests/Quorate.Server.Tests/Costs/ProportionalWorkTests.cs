@@ -12,6 +12,7 @@ namespace Quorate.Server.Tests.Costs;
 public sealed class ProportionalWorkTests(ITestOutputHelper output)
 {
     private const int Units = 100;
+    private const int LargeBytesPerUnit = 2_000;
     private const int Repetitions = 4;
     private const double MaxRatio = 2;
 
@@ -30,11 +31,12 @@ public sealed class ProportionalWorkTests(ITestOutputHelper output)
     [InlineData("redis", 1, 0)]
     [InlineData("kafka", 1, 0)]
     [InlineData("s3", 1, 0)]
+    [InlineData("amqp", 1, 0)]
     [InlineData("dynamodb", 1, 0)]
     [InlineData("dynamodb", 2, 0)]
     [InlineData("dynamodb", 1, 2)]
     [Trait("Category", "Slow")]
-    public async Task Work_does_not_grow_with_unrelated_data_or_clients(string name, int shards, int sites)
+    public async Task Work_does_not_grow_with_unrelated_data_or_large_values(string name, int shards, int sites)
     {
         KindSample kind = KindSample.All.Single(one => one.Name == name);
         var reads = new ReadCounter();
@@ -70,13 +72,16 @@ public sealed class ProportionalWorkTests(ITestOutputHelper output)
                 "redis" => new RedisLoad(cluster, kind),
                 "kafka" => new KafkaLoad(cluster, kind),
                 "s3" => new S3Load(cluster, kind),
+                "amqp" => new QueueLoad(cluster, kind),
                 _ => new DynamoDbLoad(cluster, kind, isCopied: shards > 1 || sites > 0),
             };
             await load.PrepareAsync();
             await load.GrowAsync(0);
+            load.LargeBytes = LargeBytesPerUnit;
             small = await MeasureAsync(cluster, load, reads);
             for (int unit = 1; unit < Units; unit++) { await load.GrowAsync(unit); }
             await cluster.PassAsync(Settling);
+            load.LargeBytes = Units * LargeBytesPerUnit;
             large = await MeasureAsync(cluster, load, reads);
         }
     }
@@ -91,6 +96,12 @@ public sealed class ProportionalWorkTests(ITestOutputHelper output)
             Work? least = null;
             for (int i = 0; i < Repetitions; i++)
             {
+                if (request.PrepareAsync is not null)
+                {
+                    await request.PrepareAsync();
+                    await cluster.PassAsync(Aftermath);
+                }
+
                 Work work = await Work.OfAsync(cluster.Simulator, reads, async () =>
                 {
                     await request.SendAsync();

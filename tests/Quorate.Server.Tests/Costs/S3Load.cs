@@ -11,6 +11,8 @@ namespace Quorate.Server.Tests.Costs;
 /// </summary>
 internal sealed class S3Load(SimKindCluster cluster, KindSample kind) : CostLoad(cluster, kind)
 {
+    private const string LargeObject = "other-0/large";
+
     private static readonly byte[] Small = new byte[10];
     private static readonly byte[] Large = new byte[100];
 
@@ -36,6 +38,11 @@ internal sealed class S3Load(SimKindCluster cluster, KindSample kind) : CostLoad
             await Client.SucceedAsync("PUT /short");
             await Client.SucceedAsync("DELETE /short");
         }),
+        OfLarge("HeadObject", () => Client.SucceedAsync($"HEAD /{LargeObject}")),
+        OfLarge("GetObject of 10 bytes", () => Client.SucceedAsync($"GET /{LargeObject}", [], ("range", "bytes=5-14"))),
+        OfLarge("PutObjectTagging", () => ConfigureAsync(
+            $"{LargeObject}?tagging", "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>")),
+        OfLarge("DeleteObject", () => Client.SucceedAsync($"DELETE /{LargeObject}")),
     ];
 
     public override async Task PrepareAsync()
@@ -62,6 +69,11 @@ internal sealed class S3Load(SimKindCluster cluster, KindSample kind) : CostLoad
 
     private CostRequest List(string name, string target, string element, int count) =>
         new(name, async () => Assert.Equal(count, (await Client.SucceedAsync($"GET {target}")).All(element).Length));
+
+    private CostRequest OfLarge(string name, Func<Task> send) => new($"{name} of a large object", send)
+    {
+        PrepareAsync = () => Client.SucceedAsync($"PUT /{LargeObject}", new byte[LargeBytes]),
+    };
 
     private async Task CreateAsync(string bucket)
     {

@@ -1,13 +1,8 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json.Nodes;
-using Microsoft.AspNetCore.Connections;
 using Quorate.Checking.Checkers;
 using Quorate.Core;
-using Quorate.Kafka.Door;
-using Quorate.Kafka.Door.Registry;
 using Quorate.Kafka.Machine.Registry;
-using Quorate.Node.Logging;
 using Quorate.Simulation;
 
 namespace Quorate.Kafka.Simulation;
@@ -54,8 +49,8 @@ public sealed record KafkaSchemaWorkload() : KafkaWorkload("register")
 
     private protected override void StartClient(SimCluster cluster, int number, Prng random, long end)
     {
-        Server[] servers = cluster.DoorOf<Server[]>(
-            Shard, () => [.. cluster.Nodes.Select(node => new Server(cluster, node, Shard))]);
+        SimRegistryServer[] servers = cluster.DoorOf<SimRegistryServer[]>(
+            Shard, () => [.. cluster.Nodes.Select(node => new SimRegistryServer(cluster, node, Shard))]);
         int client = cluster.ClientLinks.NextClient();
         SimHttpLink? link = null;
         Go();
@@ -91,7 +86,7 @@ public sealed record KafkaSchemaWorkload() : KafkaWorkload("register")
         {
             if (link is null or { IsOver: true })
             {
-                Server server = servers[random.Below(servers.Length)];
+                SimRegistryServer server = servers[random.Below(servers.Length)];
                 link =
                     SimClientLink.CanOpen(cluster, client, server.Node) ? new(cluster, client, server, random) : null;
             }
@@ -109,21 +104,5 @@ public sealed record KafkaSchemaWorkload() : KafkaWorkload("register")
                 Go();
             }
         }
-    }
-
-    [SuppressMessage("Design", "CA1001", Justification = "The keyspace ends with the simulated node.")]
-    private sealed class Server(SimCluster cluster, SimNode node, ShardId shard) : SimDoorServer(node, shard)
-    {
-        private KafkaKeyspace? _keyspace;
-
-        protected override SimDoorNode Open(Keyspace keyspace)
-        {
-            var door = new SimDoorNode(cluster, Node, cluster.StreamFor($"registry {Node.Index} {Node.Lives}"));
-            _keyspace = new(door, keyspace.Name, NoLog.Instance, door);
-            return door;
-        }
-
-        protected override Task ServeAsync(ConnectionContext connection) =>
-            RegistryConnection.ServeAsync(connection, _keyspace!, [], known: default, CancellationToken.None);
     }
 }
