@@ -2,7 +2,10 @@
 # Measures Quorate beside a Redis that syncs each write (appendfsync always), on this machine and in turns, with Redis' own
 # redis-benchmark: 50 clients, values of 64 bytes, keys drawn from 100,000. Prints the tables of docs/benchmarks/redis.md.
 # Needs redis-server, redis-benchmark, python3 and the .NET SDK. Takes 6 minutes; let nothing else run meanwhile.
-#   eng/bench-redis.sh [requests a round: 300000] [rounds: 5] [parts: "1 3 memory", or "groups": three nodes, 1 group beside 16]
+#   eng/bench-redis.sh [requests a round: 300000] [rounds: 5] [parts: "1 3 memory"]
+# The parts 1 and 3 use that many members. So do programs-1 and programs-3, which run real programs and need
+# tests/redis-programs/install.sh. The part "groups" compares 16 shards with one on three members, and "shards" compares
+# pipelined with plain requests on one member with eight shards.
 # REDIS and REDIS_BENCHMARK name the programs (see eng/bench-peers.sh); MEMORY_KEYS changes the last part.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -61,25 +64,76 @@ print(f"| {nodes} | {name} | {median(a, 0):,.0f} | {median(a, 1):.2f}, {median(a
 PYTHON
 }
 
-speed() {
-  local test pipeline round a b leader our_ticks their_ticks
+# start_both MEMBERS: starts the servers, and sets $leader to the Redis port of Quorate's leader.
+start_both() {
+  local i
   start_ours "$1"; start_redis
   for ((i = 0; i < $1; i++)); do wait_answer $((ours + i)); done
   wait_answer "$theirs"
   leader=$ours
-  for ((i = 0; i < $1; i++)); do redis-cli -p $((ours + i)) info replication | grep -q quorate_raft_role:leader && leader=$((ours + i)); done
+  for ((i = 0; i < $1; i++)); do
+    if [[ $(redis-cli -p $((ours + i)) info replication) == *quorate_raft_role:leader* ]]; then leader=$((ours + i)); fi
+  done
+}
+
+# compare MEMBERS NAME REQUESTS COMMAND ARGUMENTS...: prints a row. The command gets a port as its first argument.
+# CPU time counts for the whole row, so that it includes work that a server does after its round.
+compare() {
+  local round a="" b="" our_ticks their_ticks
+  our_ticks=$(ticks "${pids[@]:0:$1}") their_ticks=$(ticks "${pids[-1]}")
+  for ((round = 0; round < rounds; round++)); do
+    a+=" $("$4" "$leader" "${@:5}")"; b+=" $("$4" "$theirs" "${@:5}")"
+  done
+  row "$1" "$2" "$a" "$b" $(($3 * rounds)) $(($(ticks "${pids[@]:0:$1}") - our_ticks)) \
+    $(($(ticks "${pids[-1]}") - their_ticks))
+}
+
+speed() {
+  local test round
+  start_both "$1"
   for test in set get; do for round in 1 2; do run "$leader" $test 16 >/dev/null; run "$theirs" $test 16 >/dev/null; done; run "$leader" $test 1 >/dev/null; done
   for test in set get; do
-    for pipeline in 1 16; do
-      # CPU time counts for the whole row, so that it includes work that a server does after its round.
-      a="" b="" our_ticks=$(ticks "${pids[@]:0:$1}") their_ticks=$(ticks "${pids[-1]}")
-      for ((round = 0; round < rounds; round++)); do
-        a+=" $(run "$leader" $test $pipeline)"; b+=" $(run "$theirs" $test $pipeline)"
+    compare "$1" $test "$(count 1)" run $test 1
+    compare "$1" "$test, 16 pipelined" "$(count 16)" run $test 16
+  done
+  stop_servers
+}
+
+# node_program PORT NAME OPERATIONS
+node_program() { NODE_PATH=/usr/local/lib/redis-programs/node_modules node eng/load/redis_programs.cjs "$2" "$1" "$3"; }
+
+# shared_connection PORT OPERATIONS
+shared_connection() { "$STREAM_LOAD" redis "$1" shared 64 "$2"; }
+
+programs() {
+  build_stream_load
+  start_both "$1"
+  compare "$1" "BullMQ job" $((requests / 10)) node_program bullmq $((requests / 10))
+  compare "$1" "session store" $((requests / 2)) node_program sessions $((requests / 2))
+  compare "$1" "rate limiter" "$requests" node_program limiter "$requests"
+  compare "$1" "StackExchange.Redis" $((requests / 4)) shared_connection $((requests / 4))
+  stop_servers
+}
+
+shards() {
+  local test round pipeline before
+  local -A costs
+  start_ours 1
+  retry quorate keyspace create big --kind redis --groups 8 --auto-split off --endpoints "http://127.0.0.1:$port"
+  wait_answer "$spread"
+  run "$spread" set 16 >/dev/null
+  echo "| eight shards | ns CPU per request, pipelined | unpipelined | ratio |"
+  echo "| --- | --- | --- | --- |"
+  for test in set get; do
+    costs=()
+    for ((round = 0; round < rounds; round++)); do
+      for pipeline in 16 1; do
+        before=$(ticks "${pids[0]}")
+        run "$spread" $test $pipeline "-r 1000000" >/dev/null # Pipelines with common keys would cost less.
+        costs[$pipeline]+=" $((($(ticks "${pids[0]}") - before) * 10000000 / $(count $pipeline)))"
       done
-      row "$1" "$test$([ $pipeline = 1 ] || echo ", $pipeline pipelined")" "$a" "$b" \
-        $(($(count $pipeline) * rounds)) $(($(ticks "${pids[@]:0:$1}") - our_ticks)) \
-        $(($(ticks "${pids[-1]}") - their_ticks))
     done
+    ratio_row "| $test" "${costs[16]}" "${costs[1]}"
   done
   stop_servers
 }
@@ -123,7 +177,7 @@ PYTHON
 }
 
 printf '%s\n\n' "$("$redis_server" --version)"
-if [[ " $parts " == *" 1 "* || " $parts " == *" 3 "* ]]; then
+if [[ $parts == *[13]* ]]; then
   echo "| members | command | Quorate /s | p50, p99 ms | Redis /s | p50, p99 ms | ratio | spread of rounds | ratio of p99 |" \
     "us CPU per request: Quorate, Redis | ratio of CPU |"
   echo "| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |"
@@ -133,5 +187,10 @@ if [[ " $parts " == *" groups "* ]]; then
   echo "| --- | --- | --- | --- | --- | --- | --- | --- | --- |"
 fi
 for part in $parts; do
-  if [ "$part" = memory ]; then memory_after; elif [ "$part" = groups ]; then groups; else speed "$part"; fi
+  case $part in
+    memory) memory_after ;;
+    groups | shards) "$part" ;;
+    programs-*) programs "${part#*-}" ;;
+    *) speed "$part" ;;
+  esac
 done

@@ -11,9 +11,18 @@ using Quorate.StreamLoad;
 // Prints messages a second, and p50 and p99 of an acknowledgement in milliseconds.
 // eng/bench-sustained.sh uses this form, which prints JSON. A RATE of 0 is a closed loop. CERTIFICATE is for etcd.
 //   streamload etcd|redis|kafka|s3|dynamodb|rabbitmq PORTS sustained CONNECTIONS SECONDS BYTES DATA RATE [CERTIFICATE]
+// eng/bench-redis.sh uses this form.
+//   streamload redis PORT shared CALLERS OPERATIONS
 string load = args[2];
 int[] ports = [.. args[1].Split(',').Select(static port => int.Parse(port, CultureInfo.InvariantCulture))];
 int connections = int.Parse(args[3], CultureInfo.InvariantCulture);
+if (load == "shared")
+{
+    int operations = int.Parse(args[4], CultureInfo.InvariantCulture);
+    Console.WriteLine(await SharedConnectionRun.RunAsync(ports[0], connections, operations).ConfigureAwait(false));
+    return 0;
+}
+
 var time = TimeSpan.FromSeconds(double.Parse(args[4], CultureInfo.InvariantCulture));
 bool isSustained = load == "sustained";
 var payload = new Payload(

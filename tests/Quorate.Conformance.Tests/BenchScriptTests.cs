@@ -24,6 +24,9 @@ public sealed class BenchScriptTests
     [InlineData("bench-cpu.sh", "1 1 encryption", "| etcd put, one keyspace |", "| etcd get, with a cache of 1 MiB |")]
     [InlineData("bench-queues.sh", "0.2 1  10000", "| publish the backlog |", "| 1,000 clients")] // No comparison.
     [InlineData("bench-redis.sh", "1000 1 1", "| ratio of CPU |", "| 1 | get, 16 pipelined |")]
+    [InlineData("bench-redis.sh", "1000 1 programs-1", "| 1 | BullMQ job |", "| 1 | StackExchange.Redis |")]
+    [InlineData("bench-redis.sh", "10000 1 shards", "| set |", "| get |")]
+    [InlineData("bench-redis-commands.sh", "--rounds 1 --sizes small --modes loads,pipelined", "100 kB", "of 60")]
     [InlineData("bench-kafka.sh", "0.2 1 ", "| 8 consumers, batches of 64 |", "| produced MB |")] // No peers.
     [InlineData("bench-s3.sh", "0.2 1 minio-distributed", "| minio-distributed /s |", "| PUT 16MiB | 4 | coded |")]
     [InlineData("bench-sustained.sh", "1 etcd", "| etcd put | quorate | 1 |", "| etcd put | etcd | 1 |")]
