@@ -468,9 +468,13 @@ public sealed partial class StorageEngine
     private void CompleteClean(CleanJob job, bool failed)
     {
         _isCleaning = false;
-        if (!failed) { _heldBytes -= job.Files.Sum(static file => file.Length); }
-        if (!failed || _isDisposed) { return; }
-        using (Exclusive.Enter(_gate)) { _unused.AddRange(job.Files); }
+        if (!failed)
+        {
+            _heldBytes -= job.Files.Sum(static file => file.Length);
+            return;
+        }
+
+        foreach (EngineFile file in job.Files) { AddUnused(file); }
         _leftOver.AddRange(job.Numbers);
     }
 

@@ -169,6 +169,29 @@ public sealed class EngineLifecycleTests
         Assert.StartsWith("c", EngineWorld.Get(world.Engine, "k10"), StringComparison.Ordinal);
     }
 
+    // A file that stays open keeps its disk space, and on Windows it also keeps its directory from being deleted.
+    [Fact]
+    public void A_deletion_that_fails_after_the_engine_was_disposed_leaves_no_file_open()
+    {
+        using var world = new EngineWorld(Small with { Level0Files = 100 });
+        Fill(world, "a");
+        Fill(world, "b");
+        world.Settle();
+        world.Engine.RequestCompaction();
+        EngineJob job;
+        while ((job = world.Engine.NextJob()!).Name != "clean")
+        {
+            job.Run();
+            world.Engine.Complete(job, failed: false);
+            world.Publish();
+        }
+
+        world.Engine.Dispose();
+        Assert.NotEmpty(world.Disk.OpenFiles);
+        world.Engine.Complete(job, failed: true);
+        Assert.Empty(world.Disk.OpenFiles);
+    }
+
     // Goal: a view from before the last flush reads files that the newest state has too: they are not closed under it.
     [Fact]
     public void Files_that_only_an_older_view_reads_are_not_closed()
