@@ -41,6 +41,14 @@ public sealed class ByteWriter : IBufferWriter<byte>
         _buffer = ByteArrays.Grow(_buffer, capacity);
     }
 
+    /// <summary>Moves what was written into another buffer, and returns the previous one.</summary>
+    public byte[] Exchange(byte[] buffer)
+    {
+        Written.CopyTo(buffer);
+        (byte[] previous, _buffer) = (_buffer, buffer);
+        return previous;
+    }
+
     /// <summary>Forgets what was written and keeps the buffer.</summary>
     public void Clear() => Length = 0;
 

@@ -28,7 +28,8 @@ internal sealed class IdleMemory : IDisposable
     {
         // A busy server cannot wait: malloc keeps what the block cache has freed, in each of its arenas.
         if (ServerMemory.IsShort) { Libc.TrimHeap(); }
-        IdleStep step = _schedule.Next(Environment.CpuUsage.TotalTime, _node.Rested, _node.UnflushedBytes);
+        TimeSpan worked = Environment.CpuUsage.TotalTime;
+        IdleStep step = _schedule.Next(worked, _node.Requests, _node.Rested, _node.UnflushedBytes);
         if (step == IdleStep.Rest) { _node.Rest(); }
         if (step != IdleStep.Collect) { return; }
         if (GC.GetTotalMemory(forceFullCollection: false) <= LargestHeap) { GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true); }

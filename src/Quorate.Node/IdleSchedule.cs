@@ -20,12 +20,18 @@ internal sealed class IdleSchedule
     private const long MinFlushedBytes = 4L * 1024 * 1024; // Of memtables. Their log entries are freed with them.
     private const long ManyGroups = 100; // Have released their memory since the last collection.
 
+    // A load may need little CPU time, because it waits for the disk. A follower sees it only in its memtables.
+    private const long MaxRequests = 100;
+    private const long MaxWrittenBytes = 32 * 1024;
+
     // CPU time in a second: ticks, heartbeats, and a request now and then.
     private static readonly TimeSpan MaxWork = TimeSpan.FromMilliseconds(100);
 
     private readonly Func<long> _residentBytes;
     private long _held; // Resident bytes after the last collection.
     private TimeSpan _worked;
+    private long _requests;
+    private bool _isWriting;
     private long _quietSeconds;
     private long _rested; // Groups, as of the last second.
     private long _restedBefore; // And as of the last collection.
@@ -42,14 +48,18 @@ internal sealed class IdleSchedule
 
     /// <summary>Returns the step for the second that has passed.</summary>
     /// <param name="worked">The CPU time of the process since its start.</param>
+    /// <param name="requests">The requests since its start.</param>
     /// <param name="rested">How often a sleeping group has released its memory.</param>
     /// <param name="unflushed">The bytes of all memtables.</param>
-    public IdleStep Next(TimeSpan worked, long rested, long unflushed)
+    public IdleStep Next(TimeSpan worked, long requests, long rested, long unflushed)
     {
-        _quietSeconds = worked - _worked > MaxWork ? 0 : _quietSeconds + 1;
+        // A flush hides the writes of its second.
+        if (unflushed >= _unflushed) { _isWriting = unflushed - _unflushed > MaxWrittenBytes; }
+        bool isBusy = _isWriting || requests - _requests > MaxRequests || worked - _worked > MaxWork;
+        _quietSeconds = isBusy ? 0 : _quietSeconds + 1;
         _secondsWithoutWrites = unflushed == _unflushed ? _secondsWithoutWrites + 1 : 0;
         bool haveGroupsRested = rested == _rested && rested >= _restedBefore + ManyGroups;
-        (_worked, _rested, _unflushed) = (worked, rested, unflushed);
+        (_worked, _requests, _rested, _unflushed) = (worked, requests, rested, unflushed);
         _peakUnflushed = Math.Max(_peakUnflushed, unflushed);
         if (_quietSeconds == 0) { return IdleStep.None; }
 

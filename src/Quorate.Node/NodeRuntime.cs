@@ -554,6 +554,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <summary>Times that a sleeping group has given back its memory.</summary>
     internal long Rested => _core.Rested;
 
+    /// <summary>The proposals and reads that the loops have been given so far.</summary>
+    internal long Requests => _loops.All.Sum(static loop => loop.Inbox.Requests);
+
     /// <inheritdoc cref="NodeCore.UnflushedBytes"/>
     internal long UnflushedBytes => _core.UnflushedBytes;
 

@@ -72,6 +72,9 @@ public sealed class RequestMemory
     /// <summary>Counts the messages that wait for subscribers.</summary>
     internal PushMemory Pushes { get; }
 
+    /// <summary>Reuses the large buffers for which the queues have granted memory.</summary>
+    internal SpareBuffers Buffers { get; } = new();
+
     /// <summary>The queues grant memory up to this total. The rest is for those that cannot wait.</summary>
     internal long QueuedBytes => (Bytes / 4 * 3) - Volatile.Read(ref _yielded);
 

@@ -61,6 +61,9 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
 
     public bool IsClosed => _isClosed;
 
+    /// <summary>The requests that were posted so far.</summary>
+    public long Requests { get; private set; }
+
     public (int Requests, long Bytes) Waiting
     {
         get { lock (_gate) { return _limits.Waiting; } }
@@ -86,6 +89,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         {
             if (_isClosed) { return RequestOutcome.Stopping; }
             if (!_limits.TryAdd(shard, commandBytes, KeyspaceOf)) { return RequestOutcome.TooBusy; }
+            Requests++;
             helps = !isDeferred && !DoorThread.HasMore && TryBeginHelp();
             Add(item, wakes: !isDeferred);
             return null;
@@ -100,6 +104,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         lock (_gate)
         {
             refusal = _isClosed ? RequestOutcome.Stopping : RequestOutcome.TooBusy;
+            Requests += proposals.Count;
             foreach (PendingProposal proposal in proposals)
             {
                 bool fits = !_isClosed && _limits.TryAdd(proposal.Shard, proposal.Command.Length, KeyspaceOf);

@@ -1,3 +1,4 @@
+using Quorate.Core;
 using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
@@ -27,7 +28,10 @@ public sealed class ClosedClientTests
     [InlineData("EVAL return(redis.call('RPOP',KEYS[1])) 1 a")]
     [InlineData("EVAL return(redis.call('LMOVE',KEYS[1],KEYS[2],'LEFT','LEFT')) 2 a b")]
     [InlineData("MULTI;LMOVE a b LEFT LEFT;EXEC")]
-    public async Task A_command_that_does_not_block_runs_before_the_later_ones(string lines)
+    [InlineData("BRPOP a 0")]
+    [InlineData("SET {a}first 1;BRPOP a 0")]
+    [InlineData("BLMOVE a b LEFT LEFT 0")]
+    public async Task A_command_that_does_not_wait_runs_before_the_later_ones(string lines)
     {
         await _observer.Do("RPUSH a job");
         await SendAndCloseAsync([.. lines.Split(';'), "SET later 1"]);
@@ -37,15 +41,34 @@ public sealed class ClosedClientTests
     [Theory]
     [InlineData("BRPOP a 0")]
     [InlineData("BLMOVE a b LEFT LEFT 0")]
-    public async Task A_blocking_pop_takes_nothing_and_ends_the_session(string pop)
+    public async Task A_pop_that_has_to_wait_ends_the_session(string pop)
     {
-        await SendAndCloseAsync("RPUSH a job", pop, "SET later 1");
-        Assert.Equal(":1 :0", await _observer.DoTogether("LLEN a", "EXISTS later"));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => SendAndCloseAsync("SET {a}first 1", pop, "SET {a}later 1"));
+        Assert.Equal(":1 :0", await _observer.DoTogether("EXISTS {a}first", "EXISTS {a}later"));
     }
 
     [Fact]
-    public async Task A_blocking_pop_takes_nothing_if_its_client_closes_behind_a_limit()
+    public async Task A_pop_takes_nothing_that_arrives_while_the_cluster_delays_its_first_attempt()
     {
+        await _observer.Do("SET {a}other 1");
+        var pushed = new CommandBatch();
+        pushed.Add(RespClient.Words("RPUSH a job"));
+        var command = new ByteWriter();
+        pushed.Write(command, database: 0, protocol: 2, isTransaction: false);
+        _node[1].BeforeLinearizableRead =
+            () => _node[1].ProposeAsync(FakeNode.Shard, command.WrittenMemory).AsTask().GetAwaiter().GetResult();
+        await SendAndCloseAsync("BRPOP a 0", "SET later 1");
+        _node[1].BeforeLinearizableRead = null;
+        Assert.Equal(":1 :0", await _observer.DoTogether("LLEN a", "EXISTS later"));
+    }
+
+    [Theory]
+    [InlineData(false, CommandBatch.LeftError)]
+    [InlineData(true, "early")]
+    public async Task A_pop_that_closes_behind_a_limit_takes_only_what_was_there(bool hasElement, string reply)
+    {
+        if (hasElement) { await _observer.Do("LPUSH a early"); }
         using var gone = new CancellationTokenSource();
         var worker = new RespClient(_door, gone: gone.Token);
         _node.Limit(requests: 1);
@@ -57,7 +80,7 @@ public sealed class ClosedClientTests
         _node.Limit();
         _node.Clock.Pass(TimeSpan.FromSeconds(1));
         await pop;
-        Assert.Contains(CommandBatch.LeftError, await worker.DoTogether());
+        Assert.Contains(reply, await worker.DoTogether());
         Assert.Equal(":1", await _observer.Do("LLEN a"));
     }
 
@@ -73,10 +96,11 @@ public sealed class ClosedClientTests
     private async Task SendAndCloseAsync(params string[] lines)
     {
         RedisSession session = new RespClient(_door, gone: new(canceled: true)).Session;
-        session.WasDelayed = true;
-        foreach (string line in lines.TakeWhile(_ => !session.IsClosing))
+        session.ReceivedAt = _door.Scheduler.CoarseMilliseconds - 10_000;
+        for (int i = 0; i < lines.Length && !session.IsClosing; i++)
         {
-            await session.TakeAsync(RespClient.Words(line));
+            session.HasMoreInput = i < lines.Length - 1;
+            await session.TakeAsync(RespClient.Words(lines[i]));
         }
 
         if (!session.IsClosing) { await session.FinishAsync(); }

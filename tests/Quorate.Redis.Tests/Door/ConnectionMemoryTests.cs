@@ -78,7 +78,7 @@ public sealed class ConnectionMemoryTests
             }
 
             await Eventually.TrueAsync(() => blocking.Length == 0 || keyspace.Sessions.Values.Count(
-                static session => session.WasDelayed) == open.Count);
+                static session => session.Blocking.IsWaiting) == open.Count);
             GC.Collect();
             GC.WaitForPendingFinalizers();
             GC.Collect();

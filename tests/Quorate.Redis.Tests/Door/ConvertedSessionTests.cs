@@ -96,7 +96,7 @@ public sealed class ConvertedSessionTests
         await _client.Do("XADD a 1-1 f v");
         Convert();
         Task<string> read = _client.Do("XREAD BLOCK 0 STREAMS a b $ $");
-        await Eventually.TrueAsync(() => _client.Session.WasDelayed);
+        await Eventually.TrueAsync(() => _client.Session.Blocking.IsWaiting);
         await new RespClient(_door).Do("XADD a 2-1 f v");
         Assert.Equal("*1 *2 $1 a *1 *2 $3 2-1 *2 $1 f $1 v", await read);
     }

@@ -286,7 +286,7 @@ public sealed class DeliveryTests
         await Eventually.TrueAsync(cluster.Members[2].Door.RemoteChanges.TryFollow);
         RespClient consumer = cluster.Connect(2);
         Task<string> read = consumer.Do("XREADGROUP GROUP g c BLOCK 0 STREAMS a b > >");
-        await Eventually.TrueAsync(() => consumer.Session.WasDelayed);
+        await Eventually.TrueAsync(() => consumer.Session.Blocking.IsWaiting);
         await cluster.Connect(0).Do("SET a text");
         await Eventually.TrueAsync(() =>
         {

@@ -1,6 +1,8 @@
+using System.IO.Pipelines;
 using Quorate.Checking.Disk;
 using Quorate.Core;
 using Quorate.Fixtures;
+using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Storage.Engine;
 using Xunit;
@@ -32,5 +34,43 @@ public sealed class PipelineCostTests
 
         Assert.Equal(Count * "$-1\r\n".Length, reply.Bytes.Length);
         Assert.InRange(bytes, 0, Count); // An object takes at least 24 bytes.
+    }
+
+    // The node of this test copies a command three times, and the value that a view reads not at all.
+    [Theory]
+    [InlineData("GET", 0)]
+    [InlineData("SET", 3)]
+    public void Large_values_reuse_their_buffers(string command, int copiesOfNode)
+    {
+        const int Size = 100_000;
+        var door = new RedisKeyspace(new FakeNode(RedisKind.Machine), new(), "cache", RedisKind.Machine.Id);
+        var output = new RespOutput(PipeWriter.Create(Stream.Null), door.NewMemberClient());
+        var session = new RedisSession(door, output, "client", "door", gone: default) { Kill = static () => { } };
+        Arguments set = RespClient.Words($"SET page {new string('x', Size)}");
+        Arguments words = command == "SET" ? set : RespClient.Words("GET page");
+        Run(set);
+
+        Assert.InRange(Allocated.By(() => Run(words)), 0, (copiesOfNode * Size) + (Size / 2));
+
+        void Run(Arguments request) => Assert.True(session.TakeAsync(request).AsTask().IsCompletedSuccessfully
+            && session.FinishAsync().AsTask().IsCompletedSuccessfully);
+    }
+
+    [Fact]
+    public async Task A_reply_that_is_not_sent_yet_keeps_its_buffer()
+    {
+        var door = new RedisKeyspace(new FakeNode(RedisKind.Machine), new(), "cache", RedisKind.Machine.Id);
+        (var slow, var fast) = (new RespClient(door), new RespClient(door));
+        (string mine, string others) = (new('m', 100_000), new('o', 100_000));
+        await fast.DoTogether($"SET mine {mine}", $"SET others {others}", "SETRANGE holes 99999 x");
+        await fast.Do("GET mine");
+        slow.Session.Output.Hold();
+        await slow.Session.TakeAsync(RespClient.Words("GET mine"));
+        await slow.Session.FinishAsync();
+
+        Assert.Equal($"$100000 {others}", await fast.Do("GET others"));
+        Assert.Equal($"$100000 {new string('\0', 99_999)}x", await fast.Do("GET holes"));
+        slow.Session.Output.Release();
+        Assert.Equal($"$100000 {mine}", await slow.DoTogether());
     }
 }

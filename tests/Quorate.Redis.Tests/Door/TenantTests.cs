@@ -146,7 +146,7 @@ public sealed class TenantTests
     {
         RespClient tenant = await StartAsync(shards, "readwrite ");
         Task<string> popped = tenant.Do(pop);
-        await Eventually.TrueAsync(() => tenant.Session.WasDelayed);
+        await Eventually.TrueAsync(() => tenant.Session.Blocking.IsWaiting);
         await GrantAsync("readwrite b");
         await _owner.Do("RPUSH a secret");
         Assert.StartsWith("-NOPERM", await popped);

@@ -10,6 +10,7 @@ public sealed class IdleScheduleTests
     private readonly IdleSchedule _schedule;
     private TimeSpan _worked;
     private long _resident = 80 * MiB;
+    private long _requests;
     private long _rested;
     private long _unflushed;
 
@@ -19,6 +20,21 @@ public sealed class IdleScheduleTests
     public void A_load_is_followed_by_one_collection()
     {
         Load();
+        Assert.Equal([IdleStep.Rest, IdleStep.Collect], Quiet(60));
+    }
+
+    [Theory]
+    [InlineData(1000, 0)]
+    [InlineData(0, 100_000)] // A follower has no requests.
+    public void A_load_that_needs_little_CPU_time_is_not_paused(int requests, int writtenBytes)
+    {
+        Load();
+        for (int second = 0; second < 60; second++)
+        {
+            (_requests, _unflushed) = (_requests + requests, _unflushed + writtenBytes);
+            Assert.Equal(IdleStep.None, Second(milliseconds: 50));
+        }
+
         Assert.Equal([IdleStep.Rest, IdleStep.Collect], Quiet(60));
     }
 
@@ -89,7 +105,7 @@ public sealed class IdleScheduleTests
     private IdleStep Second(int milliseconds)
     {
         _worked += TimeSpan.FromMilliseconds(milliseconds);
-        IdleStep step = _schedule.Next(_worked, _rested, _unflushed);
+        IdleStep step = _schedule.Next(_worked, _requests, _rested, _unflushed);
         if (step == IdleStep.Collect) { _schedule.Collected(); }
         return step;
     }

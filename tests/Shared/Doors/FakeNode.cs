@@ -83,6 +83,9 @@ internal sealed class FakeNode : INodeClient
     /// <summary>Sees each command before anything happens, and may throw.</summary>
     public Action<ReadOnlyMemory<byte>>? BeforeProposal { get; set; }
 
+    /// <summary>Is called before each linearizable read takes its view.</summary>
+    public Action? BeforeLinearizableRead { get; set; }
+
     public bool IsCatchingUp { get; set; }
 
     public bool HasLeader { get; set; } = true;
@@ -230,6 +233,7 @@ internal sealed class FakeNode : INodeClient
         if (LedgerOf(shard) is { } ledger) { return ledger.ReadAsync(Shard, level, cancellationToken); }
         LastLevel = level;
         Levels?.Enqueue(level);
+        if (level == ReadLevel.Linearizable) { BeforeLinearizableRead?.Invoke(); }
         RequestOutcome outcome = level == ReadLevel.Linearizable && Outcome == RequestOutcome.Done
             ? LinearizableOutcome
             : level == ReadLevel.Local ? LocalOutcome : Outcome;

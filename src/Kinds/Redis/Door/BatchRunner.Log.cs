@@ -10,9 +10,13 @@ namespace Quorate.Redis.Door;
 // Proposes a batch to one shard, takes the reply, and waits if the batch has met a lock.
 internal sealed partial class BatchRunner
 {
+    private const int HeaderBytes = 256; // Of a log command. Only one with the rules of a user has more.
+
     private readonly ProposalBuffers _buffers = new() { AdmitsReply = bytes => Admits(session, bytes) };
     private readonly LogReplyRoom _logRoom = new(session);
     private bool _crossesSlots; // Whether the next command, or the transaction, has a script that needs another slot.
+    private bool _isDeclined; // Whether the machine has declined the next command.
+    private bool _isAnsweredHere; // Then no call to another member refers to the command.
     private LockWait? _lockWait; // Of the command that has met a lock.
 
     /// <summary>Pauses after a reply with <see cref="IsLocked"/>. False: the command has waited long enough.</summary>
@@ -49,9 +53,12 @@ internal sealed partial class BatchRunner
         bool isLocked = false;
         if (isPart) { part = CommandBatch.CountIn(answer, out isLocked); }
         else { ForgetUnreadScriptKeys(); }
-        (IsLocked, IsElsewhere) = (isLocked, isPart && part == 0 && !isLocked);
+        _isDeclined = CommandBatch.IsDeclinedIn(answer);
+        (IsLocked, IsElsewhere) = (isLocked, isPart && part == 0 && !isLocked && !_isDeclined);
         _crossesSlots = CommandBatch.CrossesSlotsIn(answer);
         if (!isLocked || part > 0 || _crossesSlots) { EndLockWait(); }
+        _isAnsweredHere = _buffers.Reply.Length > 0;
+        _spare.Grow(_bytes, _bytes.Length + answer.Length);
         _bytes.Raw(isPart ? answer[1..^4] : answer[1..]);
         _buffers.Reply.Clear(mostKept: session.Output.Client.KeptBytes);
         return true;
@@ -70,6 +77,7 @@ internal sealed partial class BatchRunner
     private ValueTask<ProposeResult> ProposeAsync(ShardId shard)
     {
         MarkIfClientLeft(_buffers.Command);
+        _isAnsweredHere = false;
         session.Output.Client.IsWriting = true; // Until the command is released.
         return _keyspace.Sharded is null
             ? _keyspace.ShardClient.ProposeHereAsync(shard, _buffers, this) // This saves a lookup of the shard.
@@ -90,6 +98,7 @@ internal sealed partial class BatchRunner
 
     private void ReleaseCommand()
     {
+        if (_isAnsweredHere) { _spare.Release(_buffers.Command); }
         _buffers.Command.Clear(mostKept: session.Output.Client.KeptBytes);
         session.Output.Client.IsWriting = false;
         _logRoom.EndUnreserved(_bytes.Length);
@@ -118,8 +127,10 @@ internal sealed partial class BatchRunner
     {
         SessionAccess access = session.Access;
         _buffers.Command.Clear(mostKept: session.Output.Client.KeptBytes);
+        _spare.Grow(_buffers.Command, batch.Length + HeaderBytes);
         batch.Origin = session.Tracking.Origin;
         batch.MaxReplyBytes = isTransaction || _returnsData ? _logRoom.Begin() : null;
+        batch.MayDecline = !isTransaction && (HasBlockingPops || (_hasBudgetedReads && IsWriting && MayDecline));
         batch.Write(_buffers.Command, session.Database, session.Protocol, isTransaction, access.Caller, access.IsNew);
 
         // A busy replica holds an ordered command until it has room, and would refuse any other.

@@ -32,6 +32,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
     private readonly RedisKeyspace _keyspace = session.Keyspace;
     private readonly ByteWriter _bytes = reply.Bytes;
+    private readonly SpareBuffers _spare = session.Output.Client.Memory.Buffers;
     private List<CommandSpec> _specs = [];
     private CrossSlotRunner? _crossSlot;
     private EarlierCrossSlotRunner? _earlierCrossSlot;
@@ -126,6 +127,8 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
         if (_earlierCrossSlot is not null) { await _earlierCrossSlot.WaitForSettleAsync().ConfigureAwait(false); }
         for (int attempt = 0; ; attempt++)
         {
+            if (Batch.Count == 0) { return true; } // All commands were returned.
+
             // An answer counts even if the keyspace has changed since: the commands may have run.
             ShardId shard = _firstShard;
             Keyspace? sharded = null;
@@ -144,6 +147,7 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
                 if (_callsUnloadedScript || _hasUnnotedScripts) { await LoadScriptsAsync().ConfigureAwait(false); }
                 Keyspace current = _keyspace.Sharded!;
                 Route route = Router.Choose(current, Batch, IsWriting, out KeyspaceGroup only);
+                if (route != Route.OneShard && TryReturnBlockingPops()) { continue; }
                 if (route != Route.OneShard) { return await DispatchAsync(route, current).ConfigureAwait(false); }
                 Batch.MayCrossSlots = ScriptsMayCrossSlots;
                 shard = Address(Batch, only, first: shard);
@@ -151,6 +155,8 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
 
             if (_isPolling && !_isBrief && _keyspace.Scheduler.HasThreads) { await default(PoolThread); }
             bool usesView = !IsWriting || (_isPolling && FindsNothing(shard));
+            if (usesView && TryReturnBlockingPops()) { continue; }
+            if (usesView && IsWriting) { session.Blocking.NoteSeemsEmpty(); }
             while (usesView)
             {
                 // Reads reach a remote shard as a log command, which the other member answers from a view.
@@ -212,6 +218,12 @@ internal sealed partial class BatchRunner(RedisSession session, ReplyWriter repl
                 if (result.Outcome != RequestOutcome.Done) { return LeaveOrFail(result.Outcome); }
                 if (!TakeReply(result.Reply.Span, out int part)) { return false; }
                 if (IsElsewhere) { break; }
+                if (_isDeclined)
+                {
+                    ReturnDeclined(Batch.Count - part);
+                    return true;
+                }
+
                 if (part == 0 && !IsLocked) { return true; }
                 if (part > 0)
                 {

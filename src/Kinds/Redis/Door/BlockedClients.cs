@@ -88,6 +88,13 @@ internal sealed class BlockedClients(DoorScheduler scheduler)
         return waiter;
     }
 
+    /// <summary>True if a client waits for one of the keys of a command.</summary>
+    public bool WaitsForAny(int database, CommandSpec spec, Arguments words)
+    {
+        string[] keys = KeysOf(spec, words);
+        lock (_gate) { return Array.Exists(keys, key => _waiters.ContainsKey((database, key))); }
+    }
+
     /// <summary>Lets CLIENT UNBLOCK find a waiter by the id of its client, which may be another member's.</summary>
     public void Name(Waiter waiter, long clientId)
     {

@@ -6,9 +6,6 @@ namespace Quorate.Redis.Door;
 /// <summary>What a command is answered that waits for a key.</summary>
 internal static class BlockedReply
 {
-    /// <summary>True if there was nothing yet.</summary>
-    public static bool IsEmpty(ReadOnlySpan<byte> reply) => reply.SequenceEqual("_\r\n"u8) || reply.SequenceEqual("*-1\r\n"u8) || reply.SequenceEqual("$-1\r\n"u8);
-
     /// <summary>What happens to a key while somebody waits for it is not his mistake: what he is told in place of a reply that he would only get for that. Null: the reply is right.</summary>
     /// <param name="reply">To the command, which was sent before.</param>
     /// <param name="spec">The command's line in the table.</param>

@@ -11,7 +11,7 @@ internal sealed class Channels(Action<ChannelKind, string> changed) : ISubscript
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, List<RedisSession>>[] _listeners = [new(StringComparer.Ordinal), new(StringComparer.Ordinal), new(StringComparer.Ordinal)];
-    private readonly HashSet<RespOutput> _unsent = [];
+    private readonly List<RespOutput> _unsent = [];
     private volatile int _count;
 
     /// <summary>True if anybody listens to anything.</summary>
@@ -115,7 +115,7 @@ internal sealed class Channels(Action<ChannelKind, string> changed) : ISubscript
     {
         lock (_gate)
         {
-            foreach (RespOutput output in _unsent) { output.Begin(); }
+            foreach (RespOutput output in _unsent) { output.EndBurst(); }
             _unsent.Clear();
         }
     }
@@ -150,8 +150,7 @@ internal sealed class Channels(Action<ChannelKind, string> changed) : ISubscript
             if (!listener.Access.MayReceive(channel, message)) { continue; }
             int protocol = listener.Protocol;
             PushMessage pushed = encoded[protocol - 2] ??= Encode(protocol, kind, pattern, channel, message);
-            listener.Output.Push(pushed, isInBurst: true);
-            _unsent.Add(listener.Output);
+            if (listener.Output.Push(pushed, isInBurst: true)) { _unsent.Add(listener.Output); }
         }
     }
 

@@ -30,7 +30,7 @@ internal static class LimitedCommands
             if (turn.MustWait)
             {
                 if (!await TryFinishAsync(session, words).ConfigureAwait(false)) { return; }
-                session.WasDelayed = true;
+                session.Blocking.NoteDelay(words);
                 await throttle.WaitAsync(turn, stops).ConfigureAwait(false);
             }
         }

@@ -220,7 +220,7 @@ internal static class RedisConnection
                 bool isSettled = buffer.TrySettle(length);
                 int kept = session.Runner.HeldBytes + session.Transaction.Bytes + length;
                 if (!buffer.TryKeep(kept)) { await buffer.KeepAsync(kept, stops).ConfigureAwait(false); }
-                session.RequestBytes = length;
+                (session.RequestBytes, session.HasMoreInput) = (length, buffer.Length > 0);
                 if (parser.Words.Count == 0) { continue; }
                 if (isSettled) { settled += length; }
                 else { commands++; }

@@ -16,7 +16,6 @@ namespace Quorate.Redis.Door;
 /// <remarks>Two proposals in flight have no order: one may be sent again after a change of leader and be applied behind its successor.</remarks>
 internal sealed class RedisSession
 {
-    private const int HalfCloseMilliseconds = 250;
     private const int JobTransitMilliseconds = 1000;
 
     // While subscribers are behind, a publisher pauses once, and once more for each of these bytes of its message.
@@ -26,7 +25,6 @@ internal sealed class RedisSession
 
     private readonly ByteWriter _bytes = new(capacity: 32);
     private readonly ReplyWriter _reply;
-    private readonly SessionBlocking _blocking;
     private bool _isChangingUsers;
     private bool _isChoosingEvents;
     private int _protocol = 2;
@@ -59,7 +57,7 @@ internal sealed class RedisSession
         Subscriptions = new SessionSubscriptions(this);
         Tracking = new SessionTracking(this);
         Handover = new SessionHandover(this);
-        _blocking = new SessionBlocking(this, _reply);
+        Blocking = new SessionBlocking(this, _reply);
     }
 
     /// <summary>The keyspace.</summary>
@@ -86,6 +84,9 @@ internal sealed class RedisSession
     /// <summary>Its client-side caching.</summary>
     public SessionTracking Tracking { get; }
 
+    /// <summary>Runs its commands that wait for a key.</summary>
+    public SessionBlocking Blocking { get; }
+
     /// <summary>Moves it to another member.</summary>
     public SessionHandover Handover { get; }
 
@@ -101,19 +102,14 @@ internal sealed class RedisSession
     /// <summary>Cancelled when nobody waits for answers any more.</summary>
     public CancellationToken Gone { get; }
 
-    /// <summary>True once a command has waited for the keyspace's limits or for a key.</summary>
-    public bool WasDelayed { get; set; }
+    /// <summary>True if more input has arrived behind the command that the session takes next.</summary>
+    public bool HasMoreInput { get; set; }
 
     /// <summary>When input last came before the close, by <see cref="DoorScheduler.CoarseMilliseconds"/>.</summary>
     public long? ReceivedAt { get; set; }
 
-    /// <summary>
-    /// True if the client has closed during a blocking pop, which must then take nothing. A client that only stops
-    /// sending looks the same, so a pop that runs at once is exempt.
-    /// </summary>
-    public bool GivesUpPop => _blocking.IsPopping && (Output.Client.Input is { IsAbandoned: true }
-        || (Gone.IsCancellationRequested
-            && (WasDelayed || Keyspace.Scheduler.CoarseMilliseconds - ReceivedAt > HalfCloseMilliseconds)));
+    /// <inheritdoc cref="SessionBlocking.GivesUpPop"/>
+    public bool GivesUpPop => Blocking.GivesUpPop;
 
     /// <summary>Ends a wait for memory. A client that has only stopped sending still gets its replies.</summary>
     public CancellationToken Stops { get; init; }
@@ -207,7 +203,7 @@ internal sealed class RedisSession
     public int RequestBytes { get; set; }
 
     /// <summary>The name of its last command.</summary>
-    public string LastCommand { get; private set; } = "NULL";
+    public string LastCommand { get; set; } = "NULL";
 
     /// <summary>The client's user; null if the client must authenticate first.</summary>
     public AccessUser? User => Access.User;
@@ -284,7 +280,11 @@ internal sealed class RedisSession
             return spec.Name == "exec" && Transaction.MayJoinBatch ? JoinBatchAsync() : AnswerAsync(spec, verb, words);
         }
 
-        if ((spec.Flags & CommandFlags.Blocking) != 0) { return _blocking.RunAsync(spec, words); }
+        if (WaitTime.Of(spec, words) is not null)
+        {
+            return Blocking.TakeAsync(spec, words, HasMoreInput, mayJoin: Skipped == 0 && !Keyspace.Pause.IsOn);
+        }
+
         if (spec.HasAny(CommandTraits.ChangesUsers)) { return ChangeUsersAsync(spec, words); }
         if (Skipped > 0 || Keyspace.Pause.IsOn || spec.HasAny(CommandTraits.ChangesSettings)
             || (ScriptRoutes.Concerns(spec) && Access.DraftsScripts)
@@ -293,6 +293,12 @@ internal sealed class RedisSession
             return TakeAloneAsync(spec, words);
         }
 
+        return CollectAsync(spec, words);
+    }
+
+    /// <summary>Adds an admitted command to the batch. It runs the batch first if the command cannot join it.</summary>
+    public ValueTask CollectAsync(CommandSpec spec, Arguments words)
+    {
         bool isRead = (spec.IsReadOnly && !spec.HasAny(CommandTraits.Scripting)) ||
             (spec.HasAny(CommandTraits.WritesOnlyWithStore) && !words.Has("STORE"u8));
         return Runner.TryAdd(spec, words, isRead) ? default : TakeLaterAsync(spec, words, isWriting: !isRead);
@@ -323,6 +329,9 @@ internal sealed class RedisSession
             : Subscriptions.IsRegistering ? Subscriptions.RegisterAsync()
             : default;
     }
+
+    /// <summary>Runs the batch, if there is one. The replies of a transaction behind it are still held back.</summary>
+    public ValueTask FinishBatchAsync() => Runner.Batch.Count > 0 ? FinishAsync(before: null) : default;
 
     /// <summary>The client is gone, or to be forgotten.</summary>
     public void End()
@@ -400,7 +409,7 @@ internal sealed class RedisSession
     public string Describe()
     {
         long now = Keyspace.Time.Milliseconds;
-        string flags = (IsSubscribed ? "P" : "") + (Transaction.IsOpen ? "x" : "") + (_blocking.IsWaiting ? "b" : "") +
+        string flags = (IsSubscribed ? "P" : "") + (Transaction.IsOpen ? "x" : "") + (Blocking.IsWaiting ? "b" : "") +
             (Tracking.Mode is not null ? "t" : "") + (IsNoTouch ? "T" : "");
         return string.Create(
             CultureInfo.InvariantCulture,
@@ -465,7 +474,7 @@ internal sealed class RedisSession
 
     private async ValueTask TakeLaterAsync(CommandSpec spec, Arguments words, bool isWriting)
     {
-        await FinishAsync().ConfigureAwait(false);
+        await FinishBatchAsync().ConfigureAwait(false);
         if (Handover.HasEnded(words)) { return; }
         Runner.Add(spec, words, isWriting);
     }
@@ -478,7 +487,7 @@ internal sealed class RedisSession
 
     private async ValueTask FinishHeldAsync()
     {
-        if (Runner.Batch.Count > 0) { await FinishAsync(before: null).ConfigureAwait(false); }
+        await FinishBatchAsync().ConfigureAwait(false);
         if (!IsClosing) { Transaction.SendHeld(); }
     }
 
@@ -592,13 +601,16 @@ internal sealed class RedisSession
         else { Audit.Abandon(); }
 
         if (Runner.Refusal is not null) { NoteOmitted(); }
+        (CommandBatch? returned, int ran) = (Runner.TakeReturned(), Runner.Batch.Count);
         Runner.Forget();
+        if (!isDone && Handover.IsLeaving) { returned?.ForEach(Handover.Keep); }
         if (!isDone) { return; }
         Keyspace.Access.Log.Take(this);
         if (before is not null) { await before().ConfigureAwait(false); }
         if (_isChoosingEvents && !await TryChooseEventsAsync().ConfigureAwait(false)) { return; }
         Send();
         if (Output.MustFlush) { await Output.FlushAsync().ConfigureAwait(false); }
+        if (returned is not null) { await ReturnedCommands.RunAsync(this, returned, ran).ConfigureAwait(false); }
     }
 
     // What the connection itself answers comes behind the replies that are still to come.

@@ -85,5 +85,9 @@ internal sealed class ReplyRoom(RedisKeyspace keyspace, MemoryShare share, ByteW
     public static long SizeFor(long bytes) =>
         bytes <= MemoryQueue.OrdinaryBytes ? BitOperations.RoundUpToPowerOf2((uint)bytes) : bytes + (bytes / 64);
 
-    private void Allocate() => replies.GetMemory((int)share.Bytes - replies.Length);
+    private void Allocate()
+    {
+        share.Client.Memory.Buffers.Grow(replies, share.Bytes);
+        replies.GetMemory((int)share.Bytes - replies.Length);
+    }
 }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Runtime.InteropServices;
 using Quorate.Core;
 using Quorate.Doors.Audit;
 using Quorate.Doors.Common;
@@ -10,7 +11,7 @@ namespace Quorate.Redis.Door;
 
 /// <summary>
 /// What goes to a client: replies in order, and pushed messages between them. Any thread may write. Small items are
-/// copied into one buffer and sent together. Large ones are queued as they are, and enter the pipe in pieces.
+/// copied into one buffer and sent together. Large ones are queued as they are, and leave in pieces.
 /// </summary>
 /// <param name="pipe">The connection's output.</param>
 /// <param name="client">The connection's memory.</param>
@@ -20,6 +21,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     public const int MostPushed = 32 * 1024 * 1024;
 
     private const int MinSharedBytes = 512; // A smaller message is cheaper to copy than to queue.
+    private const int MinDirectBytes = 16 * 1024; // A smaller chunk is cheaper to copy than to send by itself.
     private const int MaxBurstBytes = 8 * 1024; // Every subscriber may have a buffer of this size.
 
     private readonly Lock _gate = new();
@@ -34,6 +36,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     private bool _isHeld;
     private bool _hasTurn;
     private bool _lastHasMessage;
+    private bool _isInBurst;
     private int _sentOfFirst;
     private long _chunkBytes;
     private long _pushedBytes;
@@ -98,7 +101,8 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
             lock (_gate)
             {
                 _replyBytes += replies.Length;
-                Enqueue(replies.WrittenMemory, message: null);
+                int length = replies.Length;
+                Enqueue(SpareBuffers.Detach(replies).AsMemory(0, length), message: null);
             }
         }
 
@@ -107,14 +111,18 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
 
     /// <summary>Sends a message that the client does not wait for.</summary>
     /// <param name="message">The message.</param>
-    /// <param name="isInBurst">True if the caller calls <see cref="Begin"/> after further messages.</param>
-    public void Push(PushMessage message, bool isInBurst = false)
+    /// <param name="isInBurst">True if further messages may follow at once.</param>
+    /// <returns>True if this message has begun a burst, so the caller must call <see cref="EndBurst"/>.</returns>
+    public bool Push(PushMessage message, bool isInBurst = false)
     {
         int length = message.Bytes.Length;
+        bool beginsBurst;
         lock (_gate)
         {
+            beginsBurst = isInBurst && !_isInBurst;
+            _isInBurst |= isInBurst;
             if (isInBurst && _last.Length + length > Math.Min(SmallBytes, MaxBurstBytes)) { Flush(); }
-            if (_isEnded) { return; }
+            if (_isEnded) { return false; }
             if (length > SmallBytes || (length >= MinSharedBytes && _isFlushing)) { Enqueue(message.Bytes, message); }
             else
             {
@@ -128,6 +136,17 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         // Replies do not count: they may hold the only copy of popped elements.
         if (PushedBytes > MostPushed) { Drop($"more than {MostPushed} bytes of messages waited for it"); }
         else if (PushedBytes > 0) { _pushes.Enforce(length); }
+        return beginsBurst;
+    }
+
+    /// <summary>Begins to send the messages of a burst.</summary>
+    public void EndBurst()
+    {
+        lock (_gate)
+        {
+            _isInBurst = false;
+            Flush();
+        }
     }
 
     /// <summary>Sends what was written, waits until the client has room for more, and releases the memory.</summary>
@@ -268,7 +287,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
             _hasTurn = false;
             if (!WritePiece(Math.Min(RequestMemory.PieceBytes, isPaced ? Throttle!.PieceBytes : int.MaxValue)))
             {
-                break;
+                continue;
             }
 
             flush = pipe.FlushAsync();
@@ -279,15 +298,22 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         return true;
     }
 
-    // Returns false if the socket has taken everything, so that the pipe needs no flush.
+    // Returns false if the socket has taken the whole piece, so that the pipe needs no flush.
     private bool WritePiece(int size)
     {
-        int room = size;
+        (int room, bool hasCopied) = (size, false);
         while (room > 0 && _chunks.TryPeek(out (ReadOnlyMemory<byte> Bytes, PushMessage? Message) first))
         {
             int length = Math.Min(first.Bytes.Length - _sentOfFirst, room);
-            first.Bytes.Span.Slice(_sentOfFirst, length).CopyTo(pipe.GetSpan(length));
-            pipe.Advance(length);
+            ReadOnlySpan<byte> piece = first.Bytes.Span.Slice(_sentOfFirst, length);
+            if (length >= MinDirectBytes) { piece = piece[SendNow(piece)..]; }
+            if (!piece.IsEmpty)
+            {
+                piece.CopyTo(pipe.GetSpan(piece.Length));
+                pipe.Advance(piece.Length);
+                hasCopied = true;
+            }
+
             room -= length;
             if ((_sentOfFirst += length) == first.Bytes.Length) { Dequeue(); }
         }
@@ -295,14 +321,16 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
         int bytes = size - room + (room == 0 ? 0 : _last.Length);
         Counters?.CountOutput(bytes);
         Throttle?.Count(sent: bytes);
-        if (room == 0) { return true; }
-        int sent = pipe is SocketWriter socket ? socket.SendNow(_last.Written) : 0;
-        bool needsFlush = sent == 0 || sent < _last.Length;
-        if (needsFlush) { pipe.Write(_last.Written[sent..]); }
+        if (room == 0) { return hasCopied; }
+        ReadOnlySpan<byte> rest = _last.Written[SendNow(_last.Written)..];
+        if (!rest.IsEmpty) { pipe.Write(rest); }
         _last.Clear(client.KeptBytes);
         (_lastHasMessage, _replyBytes) = (false, 0);
-        return needsFlush;
+        return hasCopied || !rest.IsEmpty;
     }
+
+    private int SendNow(ReadOnlySpan<byte> bytes) =>
+        !bytes.IsEmpty && pipe is SocketWriter socket ? socket.SendNow(bytes) : 0;
 
     private void Append(ReadOnlySpan<byte> bytes)
     {
@@ -341,7 +369,14 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
     {
         (ReadOnlyMemory<byte> bytes, PushMessage? message) = _chunks.Dequeue();
         (_chunkBytes, _sentOfFirst) = (_chunkBytes - bytes.Length, 0);
-        if (message is null) { return; }
+        if (message is null)
+        {
+            // The socket and the pipe have copied what they took, and no other connection has this reply.
+            MemoryMarshal.TryGetArray(bytes, out ArraySegment<byte> reply);
+            client.Memory.Buffers.Return(reply.Array!);
+            return;
+        }
+
         message.Release(_pushes, client.Keyspace);
         if ((_pushedBytes -= bytes.Length) == 0) { _pushes.SetBehind(this, isBehind: false); }
     }

@@ -19,39 +19,82 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
     // Other members do not report a SET, which ends the wait of a consumer if it replaces its stream.
     private const int ConsumerPollMilliseconds = 2000;
 
+    private const int HalfCloseMilliseconds = 250;
+
     private readonly RedisKeyspace _keyspace = session.Keyspace;
     private readonly ByteWriter _bytes = reply.Bytes;
+    private bool _isPopping; // Whether the current command takes what it finds.
+    private bool _awaitsData; // Whether it has found nothing.
+    private bool _seemsEmpty; // Whether this member's replica had nothing for it.
 
     /// <summary>True while the client waits in a queue of this member.</summary>
     public bool IsWaiting { get; private set; }
 
-    /// <summary>True while the session runs a blocking command that takes what it finds.</summary>
-    public bool IsPopping { get; private set; }
+    /// <summary>
+    /// True if the client has closed while its blocking pop waits for data. The pop must then take nothing. A replica
+    /// may lag, so its word counts only if the cluster takes long to answer.
+    /// </summary>
+    public bool GivesUpPop => _isPopping && (IsInputAbandoned || (session.Gone.IsCancellationRequested && (_awaitsData
+        || (_seemsEmpty && _keyspace.Scheduler.CoarseMilliseconds - session.ReceivedAt > HalfCloseMilliseconds))));
 
-    /// <summary>Runs the commands before this one, then this one, and sends its reply.</summary>
-    public async ValueTask RunAsync(CommandSpec spec, Arguments words)
+    // Nobody knows what the keys held when such input arrived.
+    private bool IsInputAbandoned => session.Output.Client.Input is { IsAbandoned: true };
+
+    /// <summary>Notes that this member's replica has nothing for the polls of the batch.</summary>
+    public void NoteSeemsEmpty() => _seemsEmpty = _isPopping;
+
+    /// <summary>Notes that a command has to wait for the keyspace's limits. A pop may then wait for data too.</summary>
+    public void NoteDelay(Arguments words)
+    {
+        if (session.Transaction.IsOpen || CommandTable.Resolve(words) is not { IsPoll: true } spec
+            || !spec.Takes(words.Count) || WaitTime.Of(spec, words) is null)
+        {
+            return;
+        }
+
+        var pop = new CommandBatch();
+        pop.Add(words);
+        _awaitsData = !KeyRouting.TryFindShard(_keyspace, words, out KeyspaceGroup group, out _, out _)
+            || _keyspace.IsRemote(group.Shard)
+            || _keyspace.PollProbe.FindsNothing(group.Shard, pop, [spec], session.Database);
+    }
+
+    /// <summary>Takes a command that may wait. Within a pipeline, the first attempt of a pop joins the batch.</summary>
+    /// <param name="spec">The command.</param>
+    /// <param name="words">Its words.</param>
+    /// <param name="isFollowed">True if the client has sent more behind it.</param>
+    /// <param name="mayJoin">False if it must run by itself.</param>
+    public ValueTask TakeAsync(CommandSpec spec, Arguments words, bool isFollowed, bool mayJoin) =>
+        mayJoin && spec.IsPoll && (isFollowed || session.Runner.Batch.Count > 0) && !_awaitsData && !IsInputAbandoned
+        && session.Runner.TryAddBlockingPop(spec, words)
+            ? default
+            : RunAsync(spec, words, isFollowed);
+
+    // Runs the commands before this one, then this one, and sends its reply.
+    private async ValueTask RunAsync(CommandSpec spec, Arguments words, bool isFollowed)
     {
         BatchRunner runner = session.Runner;
-        await session.FinishAsync().ConfigureAwait(false);
+        await session.FinishBatchAsync().ConfigureAwait(false);
         if (session.Handover.HasEnded(words)) { return; }
+        session.LastCommand = spec.Name;
         await runner.WaitForWokenAsync().ConfigureAwait(false);
         runner.HasWritten = !spec.IsReadOnly;
         await session.WaitForPauseAsync(spec, words).ConfigureAwait(false);
         long microseconds = 0; // Of the attempt that was answered: waiting is no work.
         TimeProvider clock = _keyspace.Scheduler;
         long came = clock.GetTimestamp();
-        long? time = WaitTime.Of(spec, words); // 0: for ever.
+        long time = WaitTime.Of(spec, words)!.Value; // 0: for ever.
         using BlockedClients.Waiter waiter = _keyspace.Blocked.Add(session.Database, spec, words);
-        if (spec.HasAny(CommandTraits.TakesLastId) && time is not null)
+        if (spec.HasAny(CommandTraits.TakesLastId))
         {
             if (await ResolveAsync(spec, words).ConfigureAwait(false) is not { } resolved) { return; }
             words = resolved;
         }
 
-        IsPopping = spec.IsPoll && time is not null; // Each early return below ends the session.
+        _isPopping = spec.IsPoll; // Each early return below ends the session.
         for (bool isFirst = true; ; isFirst = false)
         {
-            if (session.GivesUpPop)
+            if (GivesUpPop)
             {
                 _bytes.Clear();
                 reply.Error(CommandBatch.LeftError);
@@ -66,15 +109,18 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             }
 
             runner.Forget();
-            if (KeyRouting.TryFindShard(_keyspace, words, out KeyspaceGroup group, out _, out _) &&
-                _keyspace.IsRemote(group.Shard))
+            bool isRemote = KeyRouting.TryFindShard(_keyspace, words, out KeyspaceGroup group, out _, out _)
+                && _keyspace.IsRemote(group.Shard);
+
+            // A close cancels the wait at another member, even before its first attempt.
+            if (isRemote && !(isFirst && _isPopping && (isFollowed || session.Gone.IsCancellationRequested)))
             {
                 waiter.Dispose(); // No client here may wait for this one to take its turn.
-                if (!await WaitElsewhereAsync(words, () => time is null ? 0 : Left()).ConfigureAwait(false)) { return; }
+                if (!await WaitElsewhereAsync(words, Left).ConfigureAwait(false)) { return; }
                 break;
             }
 
-            runner.AddBlocking(spec, words, mayWait: time is not null, waiter.ExpectsWork);
+            runner.AddBlocking(spec, words, waiter.ExpectsWork);
             session.Tracking.Begin(runner.Batch);
             long begun = Stopwatch.GetTimestamp();
             bool isDone = await runner.RunAsync().ConfigureAwait(false);
@@ -91,12 +137,14 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             }
 
             long left = Left();
-            if (!BlockedReply.IsEmpty(_bytes.Written) || time is null || left <= 0) { break; }
+            if (!WaitTime.FoundNothing(_bytes.Written) || left <= 0) { break; }
+            _awaitsData = true;
+            if (isRemote) { continue; }
 
             // What was answered so far must not wait for this.
             session.Tracking.End();
             session.Output.Begin();
-            (IsWaiting, session.WasDelayed) = (true, true);
+            IsWaiting = true;
             _keyspace.Blocked.Name(waiter, session.Id);
             bool isCalled;
             using (session.Output.Input?.ReadAhead())
@@ -116,14 +164,14 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             if (waiter.Reason is not null || (!isCalled && Left() <= 0)) { break; }
         }
 
-        if (session.GivesUpPop && _bytes.Written.StartsWith("-"u8)) { session.IsClosing = true; }
-        IsPopping = false;
+        if (GivesUpPop && _bytes.Written.StartsWith("-"u8)) { session.IsClosing = true; }
+        (_isPopping, _awaitsData, _seemsEmpty) = (false, false, false);
         BatchStatistics.NoteCommand(session, spec, words, microseconds, _bytes.Written);
         session.Send();
         waiter.Dispose(); // The next client in the queue must not wait for this one to read.
         if (session.Output.MustFlush) { await session.Output.FlushAsync().ConfigureAwait(false); }
 
-        long Left() => time > 0 ? time.Value - (long)clock.GetElapsedTime(came).TotalMilliseconds : long.MaxValue;
+        long Left() => time > 0 ? time - (long)clock.GetElapsedTime(came).TotalMilliseconds : long.MaxValue;
     }
 
     private static Arguments WordsOf(ReadOnlyMemory<byte> written)
@@ -245,7 +293,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
                 return Refuse(BatchRunner.Locked);
             }
 
-            if (held > 0 && left() > 0 && BlockedReply.IsEmpty(_bytes.Written))
+            if (held > 0 && left() > 0 && WaitTime.FoundNothing(_bytes.Written))
             {
                 _bytes.Clear();
                 continue;

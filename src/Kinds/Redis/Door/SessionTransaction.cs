@@ -61,7 +61,8 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     public bool TryBeginHeld()
     {
         if ((session.Runner.Batch.Count == 0 && !FollowsExec) || IsOpen || Watched > 0 || session.Skipped > 0
-            || session.Tracking.Mode?.Caching is not null || _keyspace.Node.Level < FeatureLevel.FifthRelease)
+            || session.Tracking.Mode?.Caching is not null || _keyspace.Node.Level < FeatureLevel.FifthRelease
+            || session.Runner.HasBlockingPops)
         {
             return false;
         }

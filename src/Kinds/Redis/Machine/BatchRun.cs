@@ -18,10 +18,17 @@ internal sealed class BatchRun(CommandRunner runner, ReadOnlyMemory<byte> comman
     private readonly Arguments _words = new();
     private int _offset;
     private int _count;
+    private RidingRead? _ridingRead;
     private Nested? _nested; // The transaction of a pipeline that has begun and not ended.
 
     /// <summary>True if the keyspace is over its memory limit when the transaction begins.</summary>
     public bool IsFull { get; init; }
+
+    /// <inheritdoc cref="CommandBatch.MayDecline"/>
+    public bool MayDecline { get; init; }
+
+    /// <summary>True if the command after the first <see cref="Part"/> ones was declined.</summary>
+    public bool HasDeclined { get; private set; }
 
     /// <summary>How many commands of a pipeline ran, if the others wait for the next entry; else 0.</summary>
     public int Part { get; private set; }
@@ -91,12 +98,13 @@ internal sealed class BatchRun(CommandRunner runner, ReadOnlyMemory<byte> comman
                 if (!TryRunNested()) { return false; }
                 if (!runner.IsLocked) { continue; }
             }
-            else if (CommandTable.Find(_words, replies, runner.Data.Level) is { } spec && !TryRun(spec))
+            else if (CommandTable.Find(_words, replies, runner.Data.Level) is { } spec
+                && !(MayDecline ? TryRunOrDecline(spec) : TryRun(spec)))
             {
                 return false;
             }
 
-            if (runner.IsLocked)
+            if (runner.IsLocked || HasDeclined)
             {
                 Part = _count;
                 break;
@@ -145,6 +153,24 @@ internal sealed class BatchRun(CommandRunner runner, ReadOnlyMemory<byte> comman
     // No command of a pipeline may reach a limit because of the commands before it.
     private bool HasUsedItsShare() => runner.IsAtomic && (runner.ScriptSteps < ScriptHost.MostSteps ||
         runner.ReplySize > (Data.Memory.IsBounded ? Data.Budgets.PipelineReplyBytes : UnboundedPipelineReplyBytes));
+
+    private bool TryRunOrDecline(CommandSpec spec)
+    {
+        if (spec.RidesUnderBudget)
+        {
+            if (pacer.CanDefer && pacer.IsSpent) { return false; }
+            bool isDone = (_ridingRead ??= new(runner, replies, pacer)).TryRun(_words, spec, out bool isDeclined);
+            HasDeclined = isDeclined;
+            return isDone;
+        }
+
+        int begin = replies.Bytes.Length;
+        if (!TryRun(spec)) { return false; }
+        HasDeclined = spec.IsPoll && WaitTime.FoundNothing(replies.Bytes.Written[begin..])
+            && WaitTime.Of(spec, _words) is not null;
+        if (HasDeclined) { replies.Bytes.Truncate(begin); }
+        return true;
+    }
 
     private bool TryRun(CommandSpec spec)
     {

@@ -40,6 +40,9 @@ public sealed class CommandBatch
     /// <summary>A further bit of that count: the next command is a script that needs another slot.</summary>
     internal const uint Crosses = 1U << 30;
 
+    /// <summary>A further bit of that count: the next command was declined (<see cref="MayDecline"/>).</summary>
+    internal const uint Declined = 1U << 29;
+
     /// <summary>A bit beside the database in the command: <see cref="MayCrossSlots"/>.</summary>
     internal const int MayCross = 0x80;
 
@@ -86,11 +89,20 @@ public sealed class CommandBatch
     /// </summary>
     public bool MayCrossSlots { get; set; }
 
+    /// <summary>
+    /// True if the pipeline ends before a blocking pop that finds nothing, and before a <see cref="RidingRead"/> that
+    /// exceeds its budget. It needs <see cref="FeatureLevel.SixthRelease"/>.
+    /// </summary>
+    public bool MayDecline { get; set; }
+
     /// <summary>Its <see cref="ReplyLimit"/>; null if it has none.</summary>
     public long? MaxReplyBytes { get; set; }
 
     /// <summary>Bytes that it has about.</summary>
     public int Length => _commands.Length + _watched.Length;
+
+    /// <summary>Holds the commands. A door may replace its buffer.</summary>
+    public ByteWriter Writer => _commands;
 
     internal ReadOnlyMemory<byte> Commands => _commands.WrittenMemory;
 
@@ -101,12 +113,16 @@ public sealed class CommandBatch
     {
         uint count = BinaryPrimitives.ReadUInt32LittleEndian(reply[^sizeof(uint)..]);
         isLocked = (count & Locked) != 0;
-        return (int)(count & ~(Locked | Crosses | ReplyLimit.NeededBits));
+        return (int)(count & ~(Locked | Crosses | Declined | ReplyLimit.NeededBits));
     }
 
     /// <summary>True if a reply says that the next command, or the transaction, must run across slots.</summary>
     public static bool CrossesSlotsIn(ReadOnlySpan<byte> reply) =>
         (reply[0] & Part) != 0 && (BinaryPrimitives.ReadUInt32LittleEndian(reply[^sizeof(uint)..]) & Crosses) != 0;
+
+    /// <summary>True if a reply says that the machine has declined the next command.</summary>
+    public static bool IsDeclinedIn(ReadOnlySpan<byte> reply) =>
+        (reply[0] & Part) != 0 && (BinaryPrimitives.ReadUInt32LittleEndian(reply[^sizeof(uint)..]) & Declined) != 0;
 
     /// <summary>Forgets all of it.</summary>
     /// <param name="maxKeptBytes">A larger buffer is released.</param>
@@ -116,7 +132,7 @@ public sealed class CommandBatch
         _watchedCount = 0;
         _commands.Clear(mostKept: maxKeptBytes);
         Count = 0;
-        (LastSlot, MayCrossSlots) = (null, false);
+        (LastSlot, MayCrossSlots, MayDecline) = (null, false, false);
     }
 
     /// <summary>Frees the memory of the commands, which <see cref="Write"/> has copied.</summary>
@@ -168,6 +184,18 @@ public sealed class CommandBatch
         byte[] rest = ByteArrays.Copy(_commands.Written[length..]);
         _commands.Clear();
         _commands.Raw(rest);
+    }
+
+    /// <summary>Removes the last commands, and returns them as a new batch.</summary>
+    public CommandBatch TakeLast(int count)
+    {
+        (var words, int offset) = (new Arguments(), 0);
+        Count -= count;
+        for (int i = 0; i < Count; i++) { Read(ref offset, words); }
+        var last = new CommandBatch { Count = count };
+        last._commands.Raw(_commands.Written[offset..]);
+        _commands.Truncate(offset);
+        return last;
     }
 
     /// <summary>Adds a key that must not have been changed since it was looked at, or nothing is done.</summary>
@@ -228,8 +256,9 @@ public sealed class CommandBatch
         bool isOwn = user is null || (TellsUser && !isTold);
         to.U8(Format);
         to.U8((byte)((protocol == 3 ? Resp3 : 0) | (isTransaction ? Transaction : 0) | (isNamed ? Named : 0) | (isOwn ? Own : 0) | (isNew ? Newcomer : 0) | (Origin != 0 ? HasOrigin : 0) | (isTold ? Told : 0) | (LastSlot is null ? 0 : HasLast)));
-        to.U8((byte)(database | (MayCrossSlots ? MayCross : 0) | (MaxReplyBytes is null ? 0 : ReplyLimit.Flag)));
-        if (MaxReplyBytes is { } limit) { to.U8(ReplyLimit.Encode(limit)); }
+        int options = ReplyLimit.Encode(MaxReplyBytes ?? 0) | (MayDecline ? ReplyLimit.MayDecline : 0);
+        to.U8((byte)(database | (MayCrossSlots ? MayCross : 0) | (options == 0 ? 0 : ReplyLimit.Flag)));
+        if (options != 0) { to.U8((byte)options); }
         if (Origin != 0) { to.VarUInt(Origin); }
         if (LastSlot is { } last) { to.VarUInt((ulong)last); }
         if (isNamed)
@@ -266,6 +295,10 @@ public sealed class CommandBatch
         ReplyLimit.Read(reader.U8(), ref reader);
         return reader.VarUInt();
     }
+
+    /// <summary>Reads the <see cref="MayDecline"/> of an encoded batch.</summary>
+    internal static bool MayDeclineIn(ReadOnlySpan<byte> command) =>
+        (ReplyLimit.OptionsOf(command) & ReplyLimit.MayDecline) != 0;
 
     /// <summary>Moves a reader to the first command of a batch. Returns false if the bytes are not a batch.</summary>
     internal static bool TrySkipHeader(ref ByteReader reader, out int database)

@@ -476,7 +476,11 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             return null;
         }
 
-        return new BatchRun(runner, payload[^reader.Remaining..], replies, Pacer) { IsFull = isFull };
+        return new BatchRun(runner, payload[^reader.Remaining..], replies, Pacer)
+        {
+            IsFull = isFull,
+            MayDecline = CommandBatch.MayDeclineIn(payload.Span),
+        };
     }
 
     private void Defer(CommandRunner runner, BatchRun run, IStoreWriter store, ByteWriter reply, ulong origin)
@@ -514,10 +518,11 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         if (runner.User == AccessUser.Nobody) { first |= CommandBatch.IsNobody; }
         if (run is { HasCut: true }) { first |= CommandBatch.Cut; }
         if (runner.HasRead) { first |= CommandBatch.HasRead; }
-        if (run is { Part: > 0 } || runner.IsLocked)
+        if (run is { Part: > 0 } or { HasDeclined: true } || runner.IsLocked)
         {
             first |= CommandBatch.Part;
             reply.U32((uint)(run?.Part ?? 0) | (runner.IsLocked ? CommandBatch.Locked : 0)
+                | (run is { HasDeclined: true } ? CommandBatch.Declined : 0)
                 | (runner.CrossesSlots ? CommandBatch.Crosses : 0) | ReplyLimit.BitsOf(runner.NeededReplyRoom));
         }
 

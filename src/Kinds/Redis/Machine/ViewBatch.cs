@@ -47,6 +47,7 @@ public sealed class ViewBatch
     /// <summary>Reads one; null if the log has to do it.</summary>
     public static ViewBatch? Of(ReadOnlyMemory<byte> command)
     {
+        if (CommandBatch.MayDeclineIn(command.Span)) { return null; }
         var reader = new ByteReader(command.Span);
         byte format = reader.U8();
         int flags = reader.U8();

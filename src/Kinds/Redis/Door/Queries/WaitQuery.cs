@@ -71,7 +71,7 @@ internal sealed class WaitQuery(
             if (reply.Span[0] == (byte)'-') { waiter.PassOn(); }
             if (!isFirst && BlockedReply.InPlaceOf(reply.Span, spec, protocol) is { } other) { reply = other; }
             long left = milliseconds - (long)keyspace.Scheduler.GetElapsedTime(begun).TotalMilliseconds;
-            if (!BlockedReply.IsEmpty(reply.Span) || left <= 0) { return Done((byte[])[head, .. reply.Span]); }
+            if (!WaitTime.FoundNothing(reply.Span) || left <= 0) { return Done((byte[])[head, .. reply.Span]); }
 
             // The node forwards commands for a shard that has just left, but no change would wake the client here.
             if (!source.Node.Shows(source.Shard)) { return Declined; }

@@ -39,11 +39,13 @@ internal sealed partial class BatchRunner
 
             plan.EndStep(Refusal);
             (done, refusal) = (done + step.Count, Refusal ?? refusal);
+            if (_unrun > 0) { break; }
             if (goesOn && !plan.IsDone) { goesOn = await TrySendStepAsync().ConfigureAwait(false); }
         }
 
         if (session.Handover.IsLeaving) { commands[done..].ForEach(session.Handover.Keep); }
         (Batch, _specs, IsWriting, _isStep, Refusal) = (whole, specs, writes, wasStep, refusal);
+        if (_unrun > 0) { ReturnDeclined(_unrun + commands.Count - done); }
         ForgetUnreadScriptKeys();
         return goesOn;
     }

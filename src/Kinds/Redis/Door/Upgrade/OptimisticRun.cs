@@ -113,7 +113,7 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
     private async ValueTask<bool> IsEmptyMoveAsync(ReplyWriter replies)
     {
         if (commands is not [var move] || CommandTable.Resolve(move.Words) is not { Name: "lmove" or "rpoplpush" }
-            || !BlockedReply.IsEmpty(replies.Bytes.Written) || _keyspace.Sharded is not { } keyspace)
+            || !WaitTime.FoundNothing(replies.Bytes.Written) || _keyspace.Sharded is not { } keyspace)
         {
             return false;
         }

@@ -161,6 +161,10 @@ public sealed class CommandSpec
     /// <inheritdoc cref="CommandTraits.Polls"/>
     public bool IsPoll => HasAny(CommandTraits.Polls);
 
+    /// <summary>True if it may be a <see cref="RidingRead"/>. Fast reads ride with writes without a budget.</summary>
+    public bool RidesUnderBudget => (Flags & (CommandFlags.ReadOnly | CommandFlags.Fast)) == CommandFlags.ReadOnly
+        && !Keys.IsEmpty && !HasAny(CommandTraits.Scripting | CommandTraits.ReadsClock);
+
     internal CommandHandler? Handler { get; }
 
     /// <summary>Runs it in a script if it has no <see cref="Handler"/>.</summary>

@@ -22,6 +22,10 @@ public static class WaitTime
             : null;
     }
 
+    /// <summary>True if a blocking command's reply says that it has found nothing.</summary>
+    public static bool FoundNothing(ReadOnlySpan<byte> reply) =>
+        reply.SequenceEqual("_\r\n"u8) || reply.SequenceEqual("*-1\r\n"u8) || reply.SequenceEqual("$-1\r\n"u8);
+
     /// <summary>The same command with another time, of a millisecond at least: 0 would be for ever.</summary>
     /// <param name="spec">Its line in the table.</param>
     /// <param name="words">Its words, which have a time: see <see cref="Of"/>.</param>

@@ -28,6 +28,9 @@ internal sealed class Pacer(Action<ICommandSteps> pause)
     /// <summary>True if the node has waited long enough for short commands.</summary>
     public bool IsSpent => _work > InlineSteps * _steps!.StepWork;
 
+    /// <summary>Is called whenever work is counted, and may throw.</summary>
+    public Action? Watcher { get; set; }
+
     /// <summary>Begins a command of the log.</summary>
     public void Begin(ICommandSteps? steps) => (_steps, CanDefer, _stopAt) = (steps, steps is not null, long.MaxValue);
 
@@ -57,6 +60,7 @@ internal sealed class Pacer(Action<ICommandSteps> pause)
     /// <summary>Counts work that is about to be done; see <see cref="ICommandSteps.StepWork"/>.</summary>
     public void Spend(long units)
     {
+        Watcher?.Invoke();
         _work += units;
         if (_work > _stopAt) { Interrupt(); }
     }

@@ -14,8 +14,14 @@ public sealed record RedisBudgets
     /// <summary>The bytes of commands in one batch.</summary>
     public int BatchBytes { get; init; } = 256 * 1024;
 
-    /// <summary>The reads among the writes of one batch. Every replica computes their replies.</summary>
+    /// <summary>The consecutive reads among the writes of one batch. Every replica computes their replies.</summary>
     public int RidingReads { get; init; } = 32;
+
+    /// <summary>The rows of one <see cref="RidingRead"/>.</summary>
+    public int RidingRows { get; init; } = 1000;
+
+    /// <summary>Its cost, and also the bytes of its reply.</summary>
+    public int RidingBytes { get; init; } = 128 * 1024;
 
     /// <summary>The commands and transactions of a pipeline in one draft.</summary>
     public int DraftedCommands { get; init; } = 1024;

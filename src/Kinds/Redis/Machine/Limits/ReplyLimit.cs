@@ -11,18 +11,23 @@ namespace Quorate.Redis.Machine;
 /// </summary>
 /// <remarks>
 /// Both sizes are powers of two, and are sent as exponents: the limit in a byte behind the batch's database, and the
-/// needed size in five bits of the count that ends the reply.
+/// needed size in five bits of the count that ends the reply. That byte also holds
+/// <see cref="CommandBatch.MayDecline"/>, and its exponent is 0 if the batch has no limit.
 /// </remarks>
 public static class ReplyLimit
 {
     /// <summary>A bit beside the database in the command: the limit follows.</summary>
     internal const int Flag = 0x10;
 
+    /// <summary>A bit beside the limit: <see cref="CommandBatch.MayDecline"/>.</summary>
+    internal const int MayDecline = 0x20;
+
     /// <summary>The bits of the reply's count that have the needed size.</summary>
     internal const uint NeededBits = 0x1FU << NeededShift;
 
     private const int NeededShift = 24;
     private const int Offset = 3;
+    private const int ExponentBits = 0x1F;
 
     /// <summary>True if a command's reply may contain stored data, and so may have any size.</summary>
     public static bool Concerns(CommandSpec spec, Arguments words) =>
@@ -36,9 +41,9 @@ public static class ReplyLimit
     /// <summary>Changes the limit of an encoded batch, if it has one.</summary>
     public static void Change(ByteWriter command, long bytes)
     {
-        if (command.Written is [_, _, var database, ..] && (database & Flag) != 0)
+        if (OptionsOf(command.Written) is var options && (options & ExponentBits) != 0)
         {
-            command.Patch(Offset, 1)[0] = Encode(bytes);
+            command.Patch(Offset, 1)[0] = (byte)((options & ~ExponentBits) | Encode(bytes));
         }
     }
 
@@ -55,7 +60,11 @@ public static class ReplyLimit
 
     /// <summary>Reads the limit behind a batch's database; null if there is none.</summary>
     internal static long? Read(int database, ref ByteReader reader) =>
-        (database & Flag) == 0 ? null : 1L << (reader.U8() & 0x1F);
+        (database & Flag) != 0 && (reader.U8() & ExponentBits) is > 0 and var exponent ? 1L << exponent : null;
+
+    /// <summary>Returns the byte with the limit of an encoded batch, or 0 if it has none.</summary>
+    internal static int OptionsOf(ReadOnlySpan<byte> command) =>
+        command is [_, _, var database, var options, ..] && (database & Flag) != 0 ? options : 0;
 
     /// <summary>Returns the bits of the reply's count for a needed size, which is rounded up.</summary>
     internal static uint BitsOf(long needed) => needed == 0 ? 0 : (Encode(needed) + 1U) << NeededShift;
