@@ -36,10 +36,10 @@ public sealed class PipelineCostTests
         Assert.InRange(bytes, 0, Count); // An object takes at least 24 bytes.
     }
 
-    // The node of this test copies a command three times, and the value that a view reads not at all.
+    // The node of this test copies a command twice, and the value that a view reads not at all.
     [Theory]
     [InlineData("GET", 0)]
-    [InlineData("SET", 3)]
+    [InlineData("SET", 2)]
     public void Large_values_reuse_their_buffers(string command, int copiesOfNode)
     {
         const int Size = 100_000;
@@ -50,7 +50,7 @@ public sealed class PipelineCostTests
         Arguments words = command == "SET" ? set : RespClient.Words("GET page");
         Run(set);
 
-        Assert.InRange(Allocated.By(() => Run(words)), 0, (copiesOfNode * Size) + (Size / 2));
+        Assert.InRange(Allocated.By(() => Run(words)), copiesOfNode * Size, (copiesOfNode * Size) + (Size / 2));
 
         void Run(Arguments request) => Assert.True(session.TakeAsync(request).AsTask().IsCompletedSuccessfully
             && session.FinishAsync().AsTask().IsCompletedSuccessfully);

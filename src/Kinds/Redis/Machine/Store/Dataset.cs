@@ -1,3 +1,4 @@
+using System.Buffers;
 using Quorate.Core;
 using Quorate.StateMachines.Common;
 using Quorate.StateMachines.Transactions;
@@ -17,6 +18,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
 
     private readonly IStoreWriter? _writer = store as IStoreWriter;
     private const int MostSpare = 64;
+    private const int MinPooledBodyBytes = 32 * 1024;
 
     private readonly ByteWriter _row = new();
     private readonly ByteWriter _otherRow = new();
@@ -334,6 +336,9 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         _record.Clear();
         entry.Head.Write(_record);
         int offset = _record.Length;
+        byte[]? own = body.Length > MinPooledBodyBytes && body.Length <= StringValue.MaxWholeBytes
+            ? _record.Exchange(ArrayPool<byte>.Shared.Rent(offset + body.Length))
+            : null;
         _record.Raw(body);
         KeyOf(entry);
         Writer.Put(_row.Written, _record.Written);
@@ -346,6 +351,8 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         entry.IsThere = true;
         entry.Stored = entry.Head;
         entry.KeepBody(_record.Written[offset..]);
+        _record.Clear();
+        if (own is not null) { ArrayPool<byte>.Shared.Return(_record.Exchange(own)); }
         _record.Clear(mostKept: 64 * 1024);
         if (old.Type == KeyType.None) { Watches?.NoteCreated(this, entry); }
         if (old.Type == KeyType.None && Listener is { WantsNewKeys: true })

@@ -54,6 +54,7 @@ public sealed record RedisPipelineWorkload() : RedisWorkload("log")
                 sends.Add((commands.Count, ++_values, session.Begin("send", list, _values, alone: true)));
                 commands.Add(["RPUSH", list, Text(_values)]);
             }
+            else if (session.Random.Chance(1, 6)) { commands.Add(["BLPOP", $"{{{list}}}empty", "0.01"]); }
             else { commands.Add(session.Random.Chance(2, 3) ? ["LLEN", list] : ["LRANGE", list, "0", "-1"]); }
         }
 
@@ -79,7 +80,7 @@ public sealed record RedisPipelineWorkload() : RedisWorkload("log")
         long longest = 0;
         for (int i = 0; i < commands.Count; i++)
         {
-            if (answers[i].Fate != Fate.Done) { continue; }
+            if (answers[i].Fate != Fate.Done || commands[i][0] == "BLPOP") { continue; }
             long length = answers[i].Reply is object?[] all ? all.Length : (long)answers[i].Reply!;
             bool isBehind = commands[i][0] == "RPUSH" ? length > longest : length >= longest;
             session.Cluster.Demand(isBehind, SimCheck.Histories, $"command {i + 1} of a pipeline, {commands[i][0]} {list}, sees {length} values, one before it {longest}");
