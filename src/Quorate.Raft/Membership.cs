@@ -3,13 +3,18 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>Who votes and who learns. While <see cref="Outgoing"/> is not empty the group is in joint consensus (Raft paper, section 6).</summary>
-/// <remarks>Immutable. All lists are sorted and without duplicates. A replica is never both a voter and a learner.</remarks>
-/// <param name="Voters">The voters; in joint consensus, of the incoming configuration.</param>
-/// <param name="Outgoing">Voters of the configuration being left. Empty outside joint consensus.</param>
-/// <param name="Learners">Receive the log, never vote (Raft thesis, 4.2.1).</param>
-/// <param name="LearnersNext">Outgoing voters that become learners when joint consensus is left.</param>
-/// <param name="AutoLeave">The leader leaves joint consensus by itself once it is committed.</param>
+/// <summary>
+/// The voters and learners of a Raft group. While <see cref="Outgoing"/> is not empty, the group is in joint consensus
+/// (Raft paper, section 6).
+/// </summary>
+/// <remarks>
+/// Immutable. Each list is sorted and has no duplicates. A replica is never both a voter and a learner.
+/// </remarks>
+/// <param name="Voters">The voters. In joint consensus, those of the incoming configuration.</param>
+/// <param name="Outgoing">The voters of the outgoing configuration. Empty outside joint consensus.</param>
+/// <param name="Learners">The replicas that receive the log but count toward no quorum (thesis, 4.2.1).</param>
+/// <param name="LearnersNext">The outgoing voters that become learners when the group leaves joint consensus.</param>
+/// <param name="AutoLeave">True if the leader proposes to leave joint consensus once it has applied this.</param>
 public sealed record Membership(
     ImmutableArray<ReplicaId> Voters,
     ImmutableArray<ReplicaId> Outgoing,
@@ -17,10 +22,10 @@ public sealed record Membership(
     ImmutableArray<ReplicaId> LearnersNext,
     bool AutoLeave)
 {
-    /// <summary>Nobody.</summary>
+    /// <summary>The membership without any replica.</summary>
     public static readonly Membership Empty = new([], [], [], [], false);
 
-    /// <summary>A membership of voters only.</summary>
+    /// <summary>Creates a membership of voters only.</summary>
     public static Membership Of(params IEnumerable<ReplicaId> voters) =>
         Empty with { Voters = [.. voters.Distinct().Order()] };
 
@@ -30,16 +35,16 @@ public sealed record Membership(
     /// <summary>True if the replica's vote counts, in either configuration.</summary>
     public bool IsVoter(ReplicaId id) => Voters.Contains(id) || Outgoing.Contains(id);
 
-    /// <summary>True if the replica only learns.</summary>
+    /// <summary>True if the replica is a learner and votes in neither configuration.</summary>
     public bool IsLearner(ReplicaId id) => Learners.Contains(id) && !IsVoter(id);
 
     /// <summary>True if the replica belongs to the group in any role.</summary>
     public bool Contains(ReplicaId id) => IsVoter(id) || Learners.Contains(id) || LearnersNext.Contains(id);
 
-    /// <summary>Everybody, sorted.</summary>
+    /// <summary>All voters and learners, sorted.</summary>
     public ImmutableArray<ReplicaId> All => Learners.IsEmpty && !IsJoint ? Voters : [.. Voters.Concat(Outgoing).Concat(Learners).Concat(LearnersNext).Distinct().Order()];
 
-    /// <summary>Compares member by member.</summary>
+    /// <summary>Compares the contents of the lists.</summary>
     public bool Equals(Membership? other) =>
         other is not null && AutoLeave == other.AutoLeave && Voters.SequenceEqual(other.Voters) &&
         Outgoing.SequenceEqual(other.Outgoing) && Learners.SequenceEqual(other.Learners) &&
@@ -52,26 +57,31 @@ public sealed record Membership(
 /// <summary>One step of a membership change.</summary>
 public enum MembershipStep : byte
 {
-    /// <summary>Makes the replica a voter, adding it if it is new.</summary>
+    /// <summary>Adds the replica as a voter, or promotes it if it is a learner.</summary>
     AddVoter = 1,
 
-    /// <summary>Makes the replica a learner, adding it if it is new, demoting it if it votes.</summary>
+    /// <summary>Adds the replica as a learner, or demotes it if it is a voter.</summary>
     AddLearner = 2,
 
     /// <summary>Removes the replica.</summary>
     Remove = 3,
 }
 
-/// <summary>How a change goes through joint consensus. One step needs none: two majorities that differ by one voter overlap.</summary>
+/// <summary>
+/// Whether a change goes through joint consensus. A change of one voter does not need to, because the quorums before
+/// and after it overlap (thesis, 4.1).
+/// </summary>
 public enum JointTransition : byte
 {
-    /// <summary>Joint consensus only if several voters change; then left automatically.</summary>
+    /// <summary>Uses joint consensus only if several voters change, and leaves it automatically.</summary>
     Auto = 0,
 
-    /// <summary>Always joint consensus; left automatically.</summary>
+    /// <summary>Always uses joint consensus, and leaves it automatically.</summary>
     Implicit = 1,
 
-    /// <summary>Always joint consensus; left by proposing <see cref="MembershipChange.Leave"/>.</summary>
+    /// <summary>
+    /// Always uses joint consensus. The host leaves it by proposing <see cref="MembershipChange.Leave"/>.
+    /// </summary>
     Explicit = 2,
 
     /// <summary>
@@ -81,13 +91,13 @@ public enum JointTransition : byte
     Forced = 3,
 }
 
-/// <summary>A change of membership to be proposed. Travels as the payload of an <see cref="EntryKind.Membership"/> entry.</summary>
-/// <param name="Steps">Applied together. Empty: leave joint consensus.</param>
-/// <param name="Transition">How.</param>
-/// <param name="Context">Opaque to the Raft core: what the host must know of new members (node, addresses).</param>
+/// <summary>A membership change, which is the payload of an <see cref="EntryKind.Membership"/> entry.</summary>
+/// <param name="Steps">The steps, applied atomically. A change without steps leaves joint consensus.</param>
+/// <param name="Transition">Whether the change uses joint consensus.</param>
+/// <param name="Context">Data for the host, such as the addresses of new members. Raft does not read it.</param>
 public sealed record MembershipChange(
     ImmutableArray<(MembershipStep Step, ReplicaId Replica)> Steps, JointTransition Transition, ReadOnlyMemory<byte> Context)
 {
-    /// <summary>Leaves joint consensus.</summary>
+    /// <summary>The change that leaves joint consensus.</summary>
     public static readonly MembershipChange Leave = new([], JointTransition.Auto, default);
 }

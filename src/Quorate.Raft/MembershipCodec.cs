@@ -4,16 +4,22 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>Bytes of <see cref="MembershipChange"/> (in the log) and of <see cref="Membership"/> (in snapshots). Formats: Membership.md.</summary>
+/// <summary>
+/// Encodes a <see cref="MembershipChange"/> for the log and a <see cref="Membership"/> for snapshots. Membership.md
+/// describes both formats.
+/// </summary>
 public static class MembershipCodec
 {
-    /// <summary>Most members in one list, and most steps in one change; our own choice: far beyond any sensible group.</summary>
+    /// <summary>
+    /// The maximum number of replicas in one list, and of steps in one change. It is far above any practical group
+    /// size.
+    /// </summary>
     public const int MaxMembers = 1024;
 
     private const byte Version = 1;
 
-    /// <summary>The payload of an <see cref="EntryKind.Membership"/> entry.</summary>
-    /// <param name="change">At most <see cref="MaxMembers"/> steps.</param>
+    /// <summary>Encodes a change as the payload of an <see cref="EntryKind.Membership"/> entry.</summary>
+    /// <param name="change">A change with at most <see cref="MaxMembers"/> steps.</param>
     public static byte[] Encode(MembershipChange change)
     {
         Invariant.Holds(change.Steps.Length <= MaxMembers, $"{change.Steps.Length} steps");
@@ -31,7 +37,7 @@ public static class MembershipCodec
         return writer.ToArray();
     }
 
-    /// <summary>Reads what <see cref="Encode(MembershipChange)"/> wrote. False if it is anything else.</summary>
+    /// <summary>Decodes a membership change. Returns false if the payload is malformed.</summary>
     public static bool TryDecode(ReadOnlySpan<byte> payload, [NotNullWhen(true)] out MembershipChange? change)
     {
         change = null;
@@ -60,9 +66,9 @@ public static class MembershipCodec
     internal static bool IsForced(in LogEntry entry) =>
         entry.Kind == EntryKind.Membership && entry.Payload.Span is [Version, (byte)JointTransition.Forced, ..];
 
-    /// <summary>Writes a membership. It says itself where it ends.</summary>
-    /// <param name="membership">At most <see cref="MaxMembers"/> in each list.</param>
-    /// <param name="writer">Where to.</param>
+    /// <summary>Encodes a membership. The encoding is self-delimiting.</summary>
+    /// <param name="membership">A membership with at most <see cref="MaxMembers"/> replicas in each list.</param>
+    /// <param name="writer">The destination.</param>
     public static void Encode(Membership membership, ByteWriter writer)
     {
         writer.U8(Version);
@@ -73,7 +79,7 @@ public static class MembershipCodec
         EncodeIds(membership.LearnersNext, writer);
     }
 
-    /// <summary>Reads what <see cref="Encode(Membership, ByteWriter)"/> wrote. False if it is anything else.</summary>
+    /// <summary>Decodes a membership. Returns false if the input is malformed.</summary>
     public static bool TryDecode(ref ByteReader reader, [NotNullWhen(true)] out Membership? membership)
     {
         membership = null;

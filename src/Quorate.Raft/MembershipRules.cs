@@ -3,15 +3,17 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>What a change makes of a membership, and which changes are allowed.</summary>
-/// <remarks>Raft paper, section 6 (joint consensus); thesis, 4.2.1 (learners) and 4.1 (one voter at a time).</remarks>
+/// <summary>Validates a membership change and computes the resulting membership.</summary>
+/// <remarks>
+/// See the Raft paper, section 6 (joint consensus), and the thesis, 4.1 (single-server changes) and 4.2.1 (learners).
+/// </remarks>
 public static class MembershipRules
 {
     /// <summary>Applies a change.</summary>
-    /// <param name="current">The membership before.</param>
-    /// <param name="change">The change.</param>
-    /// <param name="next">The membership after; unchanged if refused.</param>
-    /// <returns>Null if the change is allowed, otherwise what is wrong with it, in the operator's words.</returns>
+    /// <param name="current">The membership before the change.</param>
+    /// <param name="change">The change to apply.</param>
+    /// <param name="next">The resulting membership, or <paramref name="current"/> if the change is invalid.</param>
+    /// <returns>Null if the change is valid, otherwise an error message for the operator.</returns>
     public static string? Apply(Membership current, MembershipChange change, out Membership next)
     {
         next = current;
@@ -66,7 +68,8 @@ public static class MembershipRules
         Membership target = Direct(current, change);
         var outgoing = new SortedSet<ReplicaId>(current.Voters);
 
-        // A voter of the outgoing configuration cannot be a learner at once: it waits until joint consensus is left.
+        // A demoted voter still votes in the outgoing configuration. It becomes a learner when the group leaves joint
+        // consensus.
         return new Membership(
             target.Voters,
             current.Voters,

@@ -2,28 +2,30 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>What the disk will hold once a Ready is durable.</summary>
+/// <summary>The state that is on disk once a <see cref="Ready"/> is durable.</summary>
 /// <param name="Token">The Ready's token.</param>
-/// <param name="Term">The term on disk by then.</param>
-/// <param name="Vote">The vote on disk by then.</param>
-/// <param name="Last">The last entry on disk by then, as far as it is still part of the log.</param>
+/// <param name="Term">The current term when the Ready was taken.</param>
+/// <param name="Vote">The vote in that term.</param>
+/// <param name="Last">The last index written up to this Ready, lowered by any later truncation.</param>
 internal readonly record struct PersistRecord(ulong Token, Term Term, ReplicaId Vote, LogIndex Last);
 
-/// <summary>
-/// Readys given to the host and not durable yet, oldest first. When the log is truncated, every record is cut with it: an entry
-/// that was replaced must not count as durable when its write completes late, even if one of the same index came back since.
-/// </summary>
+/// <summary>The Readys that the host has taken but not yet reported as durable, oldest first.</summary>
+/// <remarks>
+/// A truncation of the log also truncates every record. A write that completes late therefore cannot mark a replaced
+/// entry as durable, even if another entry has since been appended at its index.
+/// </remarks>
 internal sealed class PersistQueue
 {
+    // Invariant: tokens increase along the list, and neither Term nor Last decreases.
     private readonly List<PersistRecord> _records = [];
 
-    /// <summary>True if nothing is on its way to disk.</summary>
+    /// <summary>True if no write is outstanding.</summary>
     public bool IsEmpty => _records.Count == 0;
 
-    /// <summary>The newest token ever given out.</summary>
+    /// <summary>The most recently issued token.</summary>
     public ulong LastToken { get; private set; }
 
-    /// <summary>Adds a record and gives it the next token.</summary>
+    /// <summary>Adds a record and returns its token.</summary>
     public ulong Add(Term term, ReplicaId vote, LogIndex last)
     {
         LastToken++;
@@ -31,7 +33,7 @@ internal sealed class PersistQueue
         return LastToken;
     }
 
-    /// <summary>The log keeps nothing after this index of what was written so far.</summary>
+    /// <summary>Limits all records to <paramref name="index"/>, after the log was truncated there.</summary>
     public void CutAfter(LogIndex index)
     {
         for (int i = 0; i < _records.Count; i++)
@@ -40,7 +42,10 @@ internal sealed class PersistQueue
         }
     }
 
-    /// <summary>Takes out all records up to a token and gives the newest of them; false if it was confirmed before.</summary>
+    /// <summary>
+    /// Removes all records up to and including a token, and returns the newest of them. Returns false if the token was
+    /// already completed.
+    /// </summary>
     public bool TryComplete(ulong token, out PersistRecord newest)
     {
         Invariant.Holds(token <= LastToken, $"token {token} was never given out, the last one was {LastToken}");

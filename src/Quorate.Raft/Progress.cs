@@ -2,22 +2,28 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>AppendEntries that were sent and not answered: their last index and bytes, oldest first, in a ring that grows.</summary>
+/// <summary>
+/// The flow control window of one follower: a growable ring buffer with the last index and the size of each
+/// unacknowledged <see cref="AppendEntries"/>, oldest first.
+/// </summary>
 internal sealed class Inflights(int maxMessages, long maxBytes)
 {
     private (LogIndex Last, long Bytes)[] _ring = [];
     private int _head;
 
-    /// <summary>Messages in flight.</summary>
+    /// <summary>The number of messages in flight.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Their bytes.</summary>
+    /// <summary>The total payload size of the messages in flight.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>True if no more may be sent. One message may overshoot the byte limit, else a large entry could never go.</summary>
+    /// <summary>
+    /// True if no more entries may be sent. The last message may exceed the byte limit, because a large entry could
+    /// otherwise never be sent.
+    /// </summary>
     public bool IsFull => Count >= maxMessages || Bytes >= maxBytes;
 
-    /// <summary>A message goes out.</summary>
+    /// <summary>Records a sent message. The window must not be full.</summary>
     public void Add(LogIndex last, long bytes)
     {
         if (Count == _ring.Length)
@@ -33,7 +39,7 @@ internal sealed class Inflights(int maxMessages, long maxBytes)
         Bytes += bytes;
     }
 
-    /// <summary>Everything up to an index has arrived.</summary>
+    /// <summary>Removes the messages that end at or before an acknowledged index.</summary>
     public void FreeUpTo(LogIndex index)
     {
         while (Count > 0 && _ring[_head].Last <= index)
@@ -44,7 +50,6 @@ internal sealed class Inflights(int maxMessages, long maxBytes)
         }
     }
 
-    /// <summary>Nothing is in flight any more.</summary>
     public void Clear()
     {
         Count = 0;
@@ -53,47 +58,52 @@ internal sealed class Inflights(int maxMessages, long maxBytes)
     }
 }
 
-/// <summary>What a leader knows of one replica (itself included) and what it may send to it.</summary>
+/// <summary>The leader's replication state for one replica. The leader has one for itself too.</summary>
+/// <remarks>Invariant: <see cref="Counted"/> &lt;= <see cref="Match"/> &lt; <see cref="Next"/>.</remarks>
 internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
 {
     private readonly Inflights _inflights = new(options.MaxInflightMessages, options.MaxInflightBytes);
-    private LogIndex _pendingSnapshot;
-    private LogIndex _sentCommit;
-    private bool _probeSent;
-    private bool _knowsNothing;
-    private ulong _life;
+    private LogIndex _pendingSnapshot; // The index of the snapshot in transfer. Zero outside the snapshot state.
+    private LogIndex _sentCommit; // The highest commit index sent. Each change of state caps it at Next - 1.
+    private bool _probeSent; // In the probe state: true while the leader waits for a response.
+    private bool _knowsNothing; // True if the follower has no membership, and so needs a snapshot.
+    private ulong _life; // The id in the follower's latest Recall to this leader, or 0.
 
-    /// <summary>The replica.</summary>
     public ReplicaId Id => id;
 
-    /// <summary>Last index for which it counts in a majority: at most <see cref="Match"/>.</summary>
+    /// <summary>
+    /// The last index at which the replica counts toward a quorum. It lags <see cref="Match"/> only if the replica has
+    /// replied with <see cref="HoldsUncounted"/>.
+    /// </summary>
     public LogIndex Counted { get; private set; }
 
-    /// <summary>Last index it holds durably, as far as we know.</summary>
+    /// <summary>
+    /// The last index that the replica is known to store durably (matchIndex in the paper). It decreases only if a
+    /// restarted replica rejects entries that it had acknowledged.
+    /// </summary>
     public LogIndex Match { get; private set; }
 
-    /// <summary>First index to send next.</summary>
+    /// <summary>The index of the next entry to send (nextIndex in the paper).</summary>
     public LogIndex Next { get; private set; } = next;
 
-    /// <summary>How entries are sent.</summary>
     public ProgressState State { get; private set; }
 
-    /// <summary>Heard from since the last quorum check.</summary>
+    /// <summary>True if the replica has responded since the last quorum check.</summary>
     public bool IsActive { get; set; }
 
     /// <summary>
-    /// 0 for a member. A replica that was removed is sent the log for one or two election timeouts more, so that it learns of its
-    /// removal; this counts the quorum checks since.
+    /// 0 for a member. For a removed replica, 1 plus the number of election timeouts since its removal. The leader
+    /// keeps replicating to it for one to two timeouts, so that it learns of the removal.
     /// </summary>
     public int Leaving { get; set; }
 
-    /// <summary>Newest round of reads it has confirmed.</summary>
+    /// <summary>The newest read round that the replica has confirmed.</summary>
     public ulong ReadRound { get; set; }
 
-    /// <summary>An answer showed that something may have been lost: send once more, be it empty, to find out.</summary>
+    /// <summary>True if the leader must send one more append, even an empty one, to detect a lost message.</summary>
     public bool IsNudged { get; set; }
 
-    /// <summary>Messages with entries on their way.</summary>
+    /// <summary>The number of unacknowledged messages that carry entries.</summary>
     public int InflightMessages => _inflights.Count;
 
     /// <summary>True if no entries may be sent now.</summary>
@@ -104,20 +114,21 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
         _ => true,
     };
 
-    /// <summary>True if there is a reason to send AppendEntries and nothing against it.</summary>
+    /// <summary>True if the leader should send an <see cref="AppendEntries"/> now.</summary>
     public bool IsAppendDue(RaftLog log, LogIndex commit)
     {
         if (State == ProgressState.Snapshot || NeedsSnapshot(log)) { return false; }
         if (State == ProgressState.Probe) { return !_probeSent; }
         if (Next <= log.LastIndex && !_inflights.IsFull) { return true; }
 
-        // The window is full or all is sent: an empty message, only to tell of a commit index or to probe for a loss.
+        // The window is full or all entries are sent. An empty append can still carry a new commit index or detect a
+        // lost message.
         return IsNudged || _sentCommit < LogIndex.Min(commit, Next.Previous);
     }
 
     /// <summary>
-    /// True if a snapshot is to be begun. Not for a follower that does not answer; nor, while a probe or the report of a failed
-    /// snapshot waits for a sign of life, at once again: each attempt costs the host a snapshot.
+    /// True if the host should start a snapshot transfer. Snapshots are expensive, so this is false while the follower
+    /// is inactive, and while the leader awaits a response after a probe or an earlier transfer.
     /// </summary>
     public bool WantsSnapshot(RaftLog log) =>
         IsActive && NeedsSnapshot(log) && State switch
@@ -127,10 +138,13 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
             _ => false,
         };
 
-    /// <summary>True if only a snapshot helps: the entry before the next one is gone, or the first membership is missing there.</summary>
+    /// <summary>
+    /// True if the follower cannot catch up from the log: the entry before <see cref="Next"/> is compacted, or the
+    /// follower lacks the initial membership.
+    /// </summary>
     public bool NeedsSnapshot(RaftLog log) => _knowsNothing || Next.Previous < log.Compacted.Index;
 
-    /// <summary>AppendEntries with this many entries, after <see cref="Next"/> - 1, goes out.</summary>
+    /// <summary>Records that the leader sent an append that starts at <see cref="Next"/>.</summary>
     public void Sent(int entries, long bytes, LogIndex commit)
     {
         IsNudged = false;
@@ -147,9 +161,11 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
         _sentCommit = LogIndex.Max(_sentCommit, commit);
     }
 
-    /// <summary>The replica holds the log up to an index. True if that is news.</summary>
-    /// <param name="index">What it holds.</param>
-    /// <param name="counts">False while it cannot promise to keep it: it has not found out what else it had promised.</param>
+    /// <summary>
+    /// Records an acknowledgement. Returns true if <see cref="Match"/> or <see cref="Counted"/> advanced.
+    /// </summary>
+    /// <param name="index">The last index that the replica stores durably.</param>
+    /// <param name="counts">False if the replica is still recalling, and must not count toward a quorum.</param>
     public bool Accept(LogIndex index, bool counts)
     {
         Next = LogIndex.Max(Next, index.Next);
@@ -162,17 +178,18 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
         return true;
     }
 
-    /// <summary>The replica refused entries after <paramref name="refused"/>. False if that is old news.</summary>
-    /// <param name="refused">Index that did not match.</param>
-    /// <param name="hint">Where it may match.</param>
+    /// <summary>Handles a rejected append. Returns false if the rejection is stale.</summary>
+    /// <param name="refused">The previous index of the rejected append.</param>
+    /// <param name="hint">The last index at which the logs may match.</param>
     public bool Refuse(LogIndex refused, LogIndex hint)
     {
-        // What it confirmed before it was started again, its disk does not hold any more.
+        // The replica has restarted and rejects an index that it had acknowledged, so its disk may have lost entries.
+        // The paper assumes that this cannot happen; see Recall.md.
         if (_life != 0 && refused <= Match && State != ProgressState.Snapshot)
         {
             Probes.ForgotWhatItConfirmed.Hit();
             Counted = LogIndex.Zero;
-            Match = LogIndex.Zero; // What the hint names was not compared yet, and may not be counted.
+            Match = LogIndex.Zero; // The hint is not verified yet, so it must not count as a match.
             Next = LogIndex.Max(Match.Next, LogIndex.Min(refused, hint.Next));
             _knowsNothing = refused == LogIndex.Zero;
             Enter(ProgressState.Probe);
@@ -188,14 +205,14 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
 
         if (State == ProgressState.Snapshot || Next.Previous != refused) { return false; }
 
-        // All logs agree before their first entry. Who refuses even there has no membership to build on.
+        // All logs match at index 0. A follower rejects that index only if it lacks the initial membership.
         _knowsNothing = refused == LogIndex.Zero;
         Next = LogIndex.Max(Match.Next, LogIndex.Min(refused, hint.Next));
         _probeSent = false;
         return true;
     }
 
-    /// <summary>An accepted answer that brought news, or that answers a probe: stream from here.</summary>
+    /// <summary>Updates the state after an acknowledgement that advanced the follower or answered a probe.</summary>
     public void AfterAccept(LogIndex index, RaftLog log)
     {
         switch (State)
@@ -203,13 +220,16 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
             case ProgressState.Probe: BecomeReplicate(); break;
             case ProgressState.Replicate: _inflights.FreeUpTo(index); break;
 
-            // Any snapshot will do that lets the log continue, not only the one we know of.
+            // The follower can continue from the log, so it does not matter which snapshot it installed.
             case ProgressState.Snapshot when Match >= log.Compacted.Index: BecomeReplicate(); break;
             default: break;
         }
     }
 
-    /// <summary>The replica answered a heartbeat: an unanswered probe was lost, or an answer, or the one by which it counts again after a start.</summary>
+    /// <summary>
+    /// Handles a heartbeat response. The follower is reachable, so the leader repeats an unanswered probe. If the
+    /// follower is behind, an append or its acknowledgement may have been lost, so the leader sends another append.
+    /// </summary>
     public void HeardHeartbeat(LogIndex last)
     {
         IsActive = true;
@@ -217,8 +237,8 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
         if (State == ProgressState.Replicate && Counted < last) { IsNudged = true; }
     }
 
-    /// <summary>Looks for the last shared entry, one message at a time.</summary>
-    /// <param name="pause">Wait for a sign of life first.</param>
+    /// <summary>Enters the probe state, which searches for the last matching entry one message at a time.</summary>
+    /// <param name="pause">True to send nothing until the follower responds.</param>
     public void BecomeProbe(bool pause)
     {
         Next = State == ProgressState.Snapshot ? LogIndex.Max(Match, _pendingSnapshot).Next : Match.Next;
@@ -226,8 +246,11 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
         _probeSent = pause;
     }
 
-    /// <summary>The replica was started again while we lead: it may hold less than it has confirmed, so ask once more.</summary>
-    /// <param name="life">Names its run. One that is known changes nothing.</param>
+    /// <summary>
+    /// Handles a <see cref="Recall"/>. A restarted replica may have lost entries that it acknowledged, so the leader
+    /// probes it again.
+    /// </summary>
+    /// <param name="life">The id in the request. A repeated id has no effect.</param>
     public void Restarted(ulong life)
     {
         if (_life == life) { return; }
@@ -235,27 +258,30 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
         if (State == ProgressState.Replicate) { BecomeProbe(pause: false); }
     }
 
-    /// <summary>Streams right after what is known to match.</summary>
+    /// <summary>Enters the replicate state, which streams the entries after <see cref="Match"/>.</summary>
     public void BecomeReplicate()
     {
         Next = Match.Next;
         Enter(ProgressState.Replicate);
     }
 
-    /// <summary>Waits for a snapshot to be received.</summary>
+    /// <summary>Enters the snapshot state, which pauses replication during the transfer.</summary>
     public void BecomeSnapshot(LogIndex snapshot)
     {
         Enter(ProgressState.Snapshot);
         _pendingSnapshot = snapshot;
     }
 
-    /// <summary>The snapshot arrived; whoever knew nothing knows the members now. (If not, the next probe is refused and says so.)</summary>
+    /// <summary>
+    /// Records that the follower received the snapshot, and with it the membership. If it still lacks the membership,
+    /// it rejects the next probe.
+    /// </summary>
     public void SnapshotArrived() => _knowsNothing = false;
 
-    /// <summary>The snapshot did not arrive.</summary>
+    /// <summary>Records that the transfer failed, so that probing resumes after <see cref="Match"/>.</summary>
     public void SnapshotFailed() => _pendingSnapshot = LogIndex.Zero;
 
-    /// <summary>As seen from outside.</summary>
+    /// <summary>Returns a copy of this state for <see cref="RaftStatus"/>.</summary>
     public FollowerProgress View() => new(Id, Match, Next, State, InflightMessages, IsPaused, _inflights.Bytes);
 
     private void Enter(ProgressState state)

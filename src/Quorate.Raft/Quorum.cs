@@ -3,25 +3,27 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>Where an election stands.</summary>
+/// <summary>The state of an election.</summary>
 internal enum VoteResult
 {
-    /// <summary>Votes are missing.</summary>
+    /// <summary>The outcome depends on votes that have not arrived.</summary>
     Pending,
 
-    /// <summary>A majority said no.</summary>
+    /// <summary>The candidate can no longer win.</summary>
     Lost,
 
-    /// <summary>A majority said yes.</summary>
+    /// <summary>The candidate has the votes that it needs.</summary>
     Won,
 }
 
-/// <summary>What majorities decide. In joint consensus both configurations must agree (Raft paper, section 6).</summary>
+/// <summary>
+/// Quorum calculations. In joint consensus, a decision needs a majority of both configurations (Raft paper, section 6).
+/// </summary>
 internal static class Quorum
 {
-    /// <summary>The greatest value that a majority of each configuration has reached, given each voter's own.</summary>
-    /// <param name="membership">Whose voters count.</param>
-    /// <param name="reached">What one voter has reached: an index it holds, a round it has confirmed.</param>
+    /// <summary>Returns the highest value that a majority of each configuration has reached.</summary>
+    /// <param name="membership">The membership whose voters count.</param>
+    /// <param name="reached">Returns one voter's value, such as its match index or confirmed read round.</param>
     public static ulong Reached(Membership membership, Func<ReplicaId, ulong> reached)
     {
         ulong incoming = MajorityReached(membership.Voters.AsSpan(), reached);
@@ -30,7 +32,7 @@ internal static class Quorum
             : incoming;
     }
 
-    /// <summary>The outcome of an election, given each voter's answer or null.</summary>
+    /// <summary>Tallies an election. <paramref name="vote"/> returns null for a voter that has not replied.</summary>
     public static VoteResult Votes(Membership membership, Func<ReplicaId, bool?> vote)
     {
         VoteResult incoming = MajorityVotes(membership.Voters.AsSpan(), vote);
@@ -48,13 +50,13 @@ internal static class Quorum
 
     private static ulong MajorityReached(ReadOnlySpan<ReplicaId> voters, Func<ReplicaId, ulong> reached)
     {
-        // Nobody to ask decides nothing. Groups always have a voter; only a replica that waits to be told has none.
+        // Only a joining replica that has not received its membership has no voters. It reaches no quorum.
         if (voters.IsEmpty) { return 0; }
         Span<ulong> values = voters.Length <= 16 ? stackalloc ulong[voters.Length] : new ulong[voters.Length];
         for (int i = 0; i < voters.Length; i++) { values[i] = reached(voters[i]); }
         values.Sort();
 
-        // Ascending: the value at this place and all above it make a majority.
+        // In ascending order, this element and all later ones form the smallest majority.
         return values[(voters.Length - 1) / 2];
     }
 

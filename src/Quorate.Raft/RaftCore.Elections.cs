@@ -5,17 +5,20 @@ namespace Quorate.Raft;
 /// <summary>Elections (Raft paper, 5.2 and 5.4.1; thesis, 3.10, 4.2.3 and 9.6).</summary>
 public sealed partial class RaftCore
 {
-    private readonly SortedDictionary<ReplicaId, bool> _votes = [];
+    private readonly SortedDictionary<ReplicaId, bool> _votes = []; // The votes received in the current election.
     private readonly Func<ReplicaId, bool?> _voteOf;
-    private ReplicaId _transferee;
-    private ReplicaId _pinnedTransferee;
-    private ReplicaId _successor; // The target of the transfer that has ended the previous term.
+    private ReplicaId _transferee; // On the leader: the target of the transfer in progress, or none.
+    private ReplicaId _pinnedTransferee; // The target of the last call to PinLeadership.
+    private ReplicaId _successor; // The target of the transfer that ended the previous term, or none.
     private bool _isPinned;
 
-    /// <summary>While true, it starts no election except a forced one. It still votes and follows.</summary>
+    /// <summary>While true, the replica starts no election except a forced one. It still votes and follows.</summary>
     public bool IsHeldBack { get; set; }
 
-    /// <summary>Starts a campaign now, as an election timeout would. Does nothing on a replica that may not lead.</summary>
+    /// <summary>
+    /// Starts an election now, as an election timeout would. Does nothing if the replica is the leader or may not
+    /// campaign.
+    /// </summary>
     public void Campaign()
     {
         if (_role == Role.Leader || !MayCampaign) { return; }
@@ -29,14 +32,22 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>True if this replica leads by <see cref="PinLeadership"/>, and has followed no leader since.</summary>
+    /// <summary>
+    /// True if this replica is the leader, was chosen by <see cref="PinLeadership"/>, and has followed no other leader
+    /// since.
+    /// </summary>
     public bool IsPinned => _isPinned && _role == Role.Leader;
 
-    /// <summary>The leader, or the target of a transfer for the first timeout of its election, or none.</summary>
+    /// <summary>
+    /// The known leader. Without one, the target of a leadership transfer during the first timeout of its election.
+    /// Otherwise none.
+    /// </summary>
     public ReplicaId ExpectedLeader =>
         _leader.IsNone && _electionElapsed < _options.ElectionTicks ? _successor : _leader;
 
-    /// <summary>As <see cref="TransferLeadership"/> on a leader, and marks the new leadership for the host.</summary>
+    /// <summary>
+    /// Transfers leadership, and marks the new leader as pinned (<see cref="IsPinned"/>). Call it on the leader.
+    /// </summary>
     /// <param name="to">A voter, which may be the leader itself.</param>
     public void PinLeadership(ReplicaId to)
     {
@@ -45,8 +56,11 @@ public sealed partial class RaftCore
         BeginTransfer(to);
     }
 
-    /// <summary>Hands leadership to another voter; given up after an election timeout. On a follower, asks the leader to.</summary>
-    /// <param name="to">A voter. Anybody else, and the leader itself, is ignored.</param>
+    /// <summary>
+    /// Transfers leadership to another voter (thesis, 3.10). The leader aborts the transfer after one election timeout.
+    /// A follower forwards the request to its leader.
+    /// </summary>
+    /// <param name="to">The target. The call has no effect if that is the leader or not a voter.</param>
     public void TransferLeadership(ReplicaId to)
     {
         if (_role != Role.Leader)
@@ -68,19 +82,23 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// A voter, with all it has to know: a snapshot that is not on disk yet could be lost, and a committed change of membership
-    /// that is not applied yet would let it count the wrong majorities.
+    /// True if this replica may start an election. It must be a voter. A received snapshot must be durable, because a
+    /// crash could lose it. Committed membership changes, and any forced change, must be applied, or the replica would
+    /// count an outdated quorum. Its recall must be complete, and its log must reach the vote floor (Recall.md).
     /// </summary>
     private bool MayCampaign =>
         _membership.IsVoter(_id) && _log.Durable >= _log.Compacted.Index && !HasUnappliedMembership &&
         !IsRecalling && IsAtLeast(_log.Last, _floor) && !IsHeldBack && !HoldsForcedAfter(_applied);
 
-    /// <summary>While a leader is alive for us, nobody else gets a vote, nor can its term depose the leader (thesis, 4.2.3).</summary>
+    /// <summary>
+    /// True if this replica is the leader or has heard from it within the minimum election timeout. It then ignores
+    /// vote requests and their terms, so that a disruptive server cannot depose the leader (thesis, 4.2.3).
+    /// </summary>
     private bool IsVoteWithheld => _options.CheckQuorum && !_leader.IsNone && _electionElapsed < _options.ElectionTicks;
 
     private void BecomePreCandidate()
     {
-        Reset(_term); // Neither term nor vote changes: a pre-vote leaves no trace.
+        Reset(_term); // A pre-vote changes neither the term nor the vote.
         _role = Role.PreCandidate;
         AskForVotes(_term.Next, isPreVote: true, isTransfer: false);
         _votes[_id] = true;
@@ -94,7 +112,7 @@ public sealed partial class RaftCore
         _role = Role.Candidate;
         _vote = _id;
 
-        // Our own vote counts once it is on disk: see Persisted.
+        // The candidate counts its own vote only once it is durable. See Persisted.
         AskForVotes(_term, isPreVote: false, isTransfer);
     }
 
@@ -110,13 +128,16 @@ public sealed partial class RaftCore
                 continue;
             }
 
-            // It names our last entry. Were it sent before that is durable, a crash could leave us with a shorter log, a
-            // second campaign in the same term, and votes that were given to the longer one.
+            // The request names the candidate's last entry, which must be durable first. Otherwise the candidate could
+            // crash, campaign again in the same term with a shorter log, and receive votes granted to the longer log.
             SendAfterPersist(request);
         }
     }
 
-    /// <summary>TimeoutNow: the leader wants us to take over, so no pre-vote, and no vote is withheld for its sake (thesis, 3.10).</summary>
+    /// <summary>
+    /// Handles <see cref="TimeoutNow"/>. The election skips the pre-vote, and voters consider it although they have a
+    /// leader (thesis, 3.10 and 4.2.3).
+    /// </summary>
     private void CampaignForTransfer(bool pins)
     {
         if (!MayCampaign) { return; }
@@ -125,7 +146,10 @@ public sealed partial class RaftCore
         (_isPinned, _successor) = (pins, _id);
     }
 
-    /// <summary>Votes, or says that it would. Learners vote too: they may be voters by now without knowing it.</summary>
+    /// <summary>
+    /// Handles a vote or pre-vote request. A learner responds too, because it may have been promoted without knowing
+    /// it.
+    /// </summary>
     private void AnswerVote(RequestVote request)
     {
         bool free = _vote == request.From || (_vote.IsNone && _leader.IsNone) || (request.IsPreVote && request.Term > _term);
@@ -152,7 +176,10 @@ public sealed partial class RaftCore
 
     private LogPosition Committed => new(_commit, _log.TermAt(_commit) ?? throw Invariant.Unreachable(_commit));
 
-    /// <summary>Raft paper, 5.4.1: later last term, or the same and at least as long.</summary>
+    /// <summary>
+    /// True if a log that ends at <paramref name="other"/> is at least as up to date as this replica's: its last term
+    /// is higher, or equal with at least the same length (Raft paper, 5.4.1).
+    /// </summary>
     private bool IsUpToDate(LogPosition other) => IsAtLeast(other, _log.Last);
 
     private static bool IsAtLeast(LogPosition one, LogPosition other) =>
@@ -162,7 +189,7 @@ public sealed partial class RaftCore
     {
         bool mine = (_role, reply.IsPreVote) is (Role.PreCandidate, true) or (Role.Candidate, false);
 
-        // A granted pre-vote names the term it was asked for; one from an earlier campaign of ours is void.
+        // A granted pre-vote carries the term of the planned election. Replies for any other term are stale.
         Term expected = reply is { IsPreVote: true, Granted: true } ? _term.Next : _term;
         if (!mine || reply.Term != expected) { return; }
         if (reply.Committed.Index > _commit && _log.Matches(reply.Committed))
@@ -174,7 +201,7 @@ public sealed partial class RaftCore
         if (HasUnappliedMembership)
         {
             Probes.OutdatedMembers.Hit();
-            // We asked the voters of an outdated membership. Apply first, then ask again.
+            // The candidate asked the voters of an outdated membership. It must apply the change and campaign again.
             BecomeFollower(_term, ReplicaId.None);
             return;
         }
@@ -190,7 +217,7 @@ public sealed partial class RaftCore
             : Quorum.Votes(_membership, _voteOf);
         if (result == VoteResult.Lost)
         {
-            // Not a new term: in it, the others may still elect somebody.
+            // The term stays the same, because another candidate may still win it.
             BecomeFollower(_term, ReplicaId.None);
         }
         else if (result == VoteResult.Won && _role == Role.PreCandidate)
@@ -215,11 +242,12 @@ public sealed partial class RaftCore
         _leader = _id;
         RebuildPeers(active: false);
 
-        // Any entry we do not know to be applied may change the membership; we propose no other change until it is.
+        // Any entry in the log may be a membership change, so the leader proposes none until it has applied them all.
         _pendingMembership = _log.LastIndex;
         _uncommittedBytes = _log.BytesBetween(_commit, _log.LastIndex);
 
-        // Raft paper, section 8: an entry of our own term, which commits all before it (5.4.2).
+        // A no-op entry of the new term. Committing it also commits all earlier entries (Raft paper, 5.4.2 and section
+        // 8).
         AppendOwn(EntryKind.Empty, default);
         if (forced is not null) { AppendMembership(forced.Payload); }
     }
@@ -230,7 +258,7 @@ public sealed partial class RaftCore
         {
             _electionElapsed = 0;
             if (!_transferee.IsNone) { Probes.TransferTimesOut.Hit(); }
-            _transferee = ReplicaId.None; // It had its time; take proposals again.
+            _transferee = ReplicaId.None; // Abort the transfer and accept proposals again.
             DropLeavingPeers();
             if (_options.CheckQuorum && !HearsMajority())
             {
@@ -249,7 +277,10 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>True if a majority was heard since the last time (thesis, 6.2); begins the next period.</summary>
+    /// <summary>
+    /// The quorum check (thesis, 6.2). Returns true if a quorum has responded since the last call, and resets the
+    /// activity flags.
+    /// </summary>
     private bool HearsMajority()
     {
         bool heard = Reached(id => id == _id || Peer(id) is { IsActive: true } ? 1UL : 0UL) > 0;

@@ -3,11 +3,16 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>Changes of membership (Raft paper, section 6; thesis, chapter 4). They take effect when applied, not when appended.</summary>
+/// <summary>
+/// Membership changes (Raft paper, section 6; thesis, chapter 4). As in etcd, and unlike in the paper, a change takes
+/// effect when it is applied, not when it is appended. Membership.md explains why that is safe.
+/// </summary>
 public sealed partial class RaftCore
 {
-    private LogIndex _pendingMembership; // On a leader: no change may be proposed before this is applied.
-    private ForcedChange? _forced; // From Force until its entry is applied or the attempt ends.
+    // On the leader: an upper bound on the index of the last membership change in the log. Invariant: the leader
+    // appends another change only when _applied >= _pendingMembership, unless it is forced.
+    private LogIndex _pendingMembership;
+    private ForcedChange? _forced; // Set from Force until its entry is applied or the attempt fails.
 
     /// <summary>True from <see cref="Force"/> until its change is applied or the attempt has failed.</summary>
     public bool IsForcing => _forced is not null;
@@ -16,14 +21,14 @@ public sealed partial class RaftCore
     public bool HasUncommittedForce => HoldsForcedAfter(_commit);
 
     /// <summary>
-    /// Replaces the voters of a group that has lost its quorum for good. This replica campaigns, and commits its whole
-    /// log and the change, with the consent of the whole electorate in place of a quorum. See Membership.md.
+    /// Replaces the voters of a group that has permanently lost its quorum. This replica campaigns, then commits its
+    /// whole log and the change. Both steps need the whole electorate instead of a quorum. See Membership.md.
     /// </summary>
     /// <param name="term">The term of the election, which must be higher than that of any surviving replica.</param>
     /// <param name="electorate">This replica and every other surviving replica that has a log.</param>
-    /// <param name="voters">The new voters: a part of the electorate.</param>
+    /// <param name="voters">The new voters, a subset of the electorate.</param>
     /// <param name="context">See <see cref="MembershipChange.Context"/>.</param>
-    /// <returns>False if the term is over, or the replica cannot campaign yet.</returns>
+    /// <returns>False if this replica has already reached that term, or cannot campaign yet.</returns>
     public bool Force(
         Term term, ImmutableArray<ReplicaId> electorate, ImmutableArray<ReplicaId> voters, ReadOnlyMemory<byte> context)
     {
@@ -45,10 +50,10 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Drops all entries that are not applied, even committed ones. Only a learner whose voters are lost for good may
-    /// do this, before a forced change. The host truncates the log on its disk.
+    /// Drops all entries that are not applied, even committed ones. Only a learner whose voters are permanently lost
+    /// may do this, before a forced change. The host must truncate the log on disk.
     /// </summary>
-    /// <returns>The last applied entry; null if it is compacted.</returns>
+    /// <returns>The last applied entry, or null if it is compacted.</returns>
     public LogEntry? DropUnapplied()
     {
         Invariant.Holds(_role == Role.Follower && !HasReady, $"{_id} drops entries while it is busy");
@@ -85,13 +90,13 @@ public sealed partial class RaftCore
         return false;
     }
 
-    // The greatest value that a quorum has reached; during a forced change, the whole electorate.
+    // Returns the highest value that a quorum has reached. A forced change needs the whole electorate instead.
     private ulong Reached(Func<ReplicaId, ulong> reached) =>
         _forced is { } forced ? forced.Electorate.Min(reached) : Quorum.Reached(_membership, reached);
 
-    /// <summary>Proposes a membership change, if this replica leads.</summary>
-    /// <param name="change">Its context must never change afterwards.</param>
-    /// <param name="position">Index and term it got.</param>
+    /// <summary>Proposes a membership change. Only the leader accepts it.</summary>
+    /// <param name="change">The change. The caller must not modify its context afterwards.</param>
+    /// <param name="position">The index and term of the new entry, if it was appended.</param>
     public ProposeOutcome ProposeMembership(MembershipChange change, out LogPosition position)
     {
         position = default;
@@ -109,12 +114,16 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// One change at a time; and none before an entry of our own term is committed, or two leaders' changes could each be
-    /// decided by majorities that do not overlap (Ongaro's correction of the single-server change, raft-dev, July 2015).
+    /// True if no change is pending and the leader has committed an entry of its own term. Without the second
+    /// condition, two leaders could commit changes with quorums that do not overlap (Ongaro's correction to
+    /// single-server changes, raft-dev, July 2015).
     /// </summary>
     private bool MayChangeMembership => _applied >= _pendingMembership && HasCommittedInTerm;
 
-    /// <summary>True if this replica leads and could propose a change now: none is under way, and the membership is not joint.</summary>
+    /// <summary>
+    /// True if this replica is the leader, has committed an entry in its term, has no change pending, and is not in
+    /// joint consensus.
+    /// </summary>
     public bool CanChangeMembership => _role == Role.Leader && MayChangeMembership && !_membership.IsJoint;
 
     private LogPosition AppendMembership(byte[] payload)
@@ -124,7 +133,7 @@ public sealed partial class RaftCore
         return position;
     }
 
-    /// <summary>True if a committed change of membership waits to be applied here.</summary>
+    /// <summary>True if a membership change is committed but not yet applied on this replica.</summary>
     private bool HasUnappliedMembership
     {
         get
@@ -138,8 +147,13 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>All entries up to here are applied to the state machine. Membership entries take effect before this call returns.</summary>
-    /// <param name="index">At most the last entry given out in <see cref="Ready.Committed"/>. An earlier one than before is ignored.</param>
+    /// <summary>
+    /// Reports that the state machine has applied all entries up to an index. Membership changes among them take effect
+    /// before this call returns.
+    /// </summary>
+    /// <param name="index">
+    /// At most the last index returned in <see cref="Ready.Committed"/>. An index that is already applied is ignored.
+    /// </param>
     public void Applied(LogIndex index)
     {
         Invariant.Holds(index <= _handedOut, $"applied {index}, given out up to {_handedOut}");
@@ -164,15 +178,18 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// What a replica that was removed still has to say when it is asked for a vote: no, and what is committed. Its voice may be
-    /// missing otherwise: the last voter of a shrunk group, restarted before it heard that the removal is committed, asks the
-    /// removed one for a vote, and needs only that news. Changes nothing.
+    /// Builds a vote rejection that carries this replica's commit position, without changing any state. It is used when
+    /// the voter or the candidate has been removed from the group.
     /// </summary>
+    /// <remarks>
+    /// The last voter of a shrunken group may restart before it learns that a removal is committed. It then asks the
+    /// removed replica for a vote, and needs only this commit position to proceed.
+    /// </remarks>
     public RequestVoteReply RefuseAsRemoved(RequestVote request)
     {
         if (!_membership.Contains(_id)) { Probes.TombstoneAsked.Hit(); }
 
-        // A candidate listens to refusals in its own term; a pre-vote names the term after that.
+        // A candidate ignores rejections from earlier terms. A pre-vote request carries the candidate's term plus one.
         Term asked = request.IsPreVote && request.Term > Term.Zero ? new(request.Term.Value - 1) : request.Term;
         MessageHeader header = HeaderTo(request.From) with { Term = asked > _term ? asked : _term };
         return new(header, request.IsPreVote, false, Committed);
@@ -183,21 +200,24 @@ public sealed partial class RaftCore
         if (!_membership.IsVoter(_id) && !IsForcing)
         {
             Probes.LeaderRemoved.Hit();
-            BroadcastHeartbeat(); // Our successors need not find out by themselves that this change is committed.
+            BroadcastHeartbeat(); // Tell the remaining replicas that the change is committed.
             BecomeFollower(_term, ReplicaId.None);
             return;
         }
 
-        // A newcomer counts as active at once, or the next quorum check would blame it for not having existed.
+        // A new peer starts as active, so that the next quorum check does not fail before it could respond.
         RebuildPeers(active: true);
         if (!_membership.IsVoter(_transferee)) { _transferee = ReplicaId.None; }
 
-        // The new majority may be easier to reach than the old one.
+        // The new quorum may already have acknowledged more than the old one.
         LeaderCommit();
         ConfirmReads();
     }
 
-    /// <summary>Makes the peers those of the membership, and those that leave; what is known of those that stay is kept.</summary>
+    /// <summary>
+    /// Rebuilds the peer list from the membership, and keeps the progress of existing peers. Removed replicas stay in
+    /// the list as leaving, unless a snapshot to them is in progress.
+    /// </summary>
     private void RebuildPeers(bool active)
     {
         var peers = new List<Progress>();
@@ -218,7 +238,10 @@ public sealed partial class RaftCore
         _peers = [.. peers.OrderBy(peer => peer.Id)];
     }
 
-    /// <summary>They had their time to hear of their removal. One that did not hear of it is told when it asks for votes.</summary>
+    /// <summary>
+    /// Stops replicating to removed replicas after one to two election timeouts. A replica that missed its removal
+    /// receives the commit position when it asks for votes.
+    /// </summary>
     private void DropLeavingPeers()
     {
         foreach (Progress peer in _peers)
@@ -241,7 +264,9 @@ public sealed partial class RaftCore
         return peer;
     }
 
-    /// <summary>The leader leaves a joint membership by itself, if that was asked for, once it is applied here.</summary>
+    /// <summary>
+    /// Proposes to leave joint consensus, once the leader has applied a joint membership with auto-leave.
+    /// </summary>
     private void LeaveJointIfDue()
     {
         if (_role == Role.Leader && _membership is { IsJoint: true, AutoLeave: true } && _transferee.IsNone && MayChangeMembership)

@@ -2,17 +2,18 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>Linearizable reads without a log entry (Raft thesis, 6.4).</summary>
+/// <summary>Linearizable reads by ReadIndex, which need no log entry (thesis, 6.4).</summary>
 public sealed partial class RaftCore
 {
     private readonly ReadRounds _reads = new();
     private readonly Func<ReplicaId, ulong> _roundConfirmed;
 
     /// <summary>
-    /// Asks at which index a linearizable read may be served. The answer comes in <see cref="Ready.Reads"/>, or the context in
-    /// <see cref="Ready.DroppedReads"/>; a message lost between nodes can mean neither, so the host asks again after a while.
+    /// Requests the index at which a linearizable read may be served. The result appears in <see cref="Ready.Reads"/>,
+    /// or the context in <see cref="Ready.DroppedReads"/>. If a message is lost, neither happens, so the host must
+    /// retry after a timeout.
     /// </summary>
-    /// <param name="context">Comes back with the answer.</param>
+    /// <param name="context">An id that the result returns.</param>
     public void ReadIndex(ulong context)
     {
         if (_role == Role.Leader)
@@ -42,12 +43,15 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// True if reads wait for a round to be started. Before it commits in its own term, a leader does not know what its predecessors
-    /// acknowledged.
+    /// True if reads are waiting and a round can start. Until a new leader commits an entry of its own term, its commit
+    /// index may lag that of its predecessors.
     /// </summary>
     private bool IsReadRoundDue => _role == Role.Leader && HasCommittedInTerm && _reads.HasWaiting;
 
-    /// <summary>All reads that came since the last round share a new one. A single voter confirms it at once by itself.</summary>
+    /// <summary>
+    /// Starts one round for all reads that arrived since the last round. A group with a single voter confirms it
+    /// immediately.
+    /// </summary>
     private void StartReadRound()
     {
         _reads.StartRound(_commit);
@@ -56,7 +60,7 @@ public sealed partial class RaftCore
         if (_reads.OpenRound != 0) { BroadcastHeartbeat(); }
     }
 
-    /// <summary>Answers all rounds that a majority has confirmed.</summary>
+    /// <summary>Answers the reads of all rounds that a quorum has confirmed.</summary>
     private void ConfirmReads()
     {
         ulong confirmed = Reached(_roundConfirmed);

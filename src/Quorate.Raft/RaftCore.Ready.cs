@@ -4,7 +4,7 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>Output to the host, and its reports on what became of it.</summary>
+/// <summary>The replica's output to the host, and the host's reports of completed writes.</summary>
 public sealed partial class RaftCore
 {
     private readonly List<RaftMessage> _messagesAfterPersist = [];
@@ -12,10 +12,13 @@ public sealed partial class RaftCore
     private readonly List<LogEntry> _takenCommitted = [];
     private List<RaftMessage> _messages = [];
     private List<RaftMessage> _takenMessages = [];
-    private HardState _savedHardState; // As last given to the host.
-    private SnapshotMeta? _receivedSnapshot;
 
-    /// <summary>True if <see cref="TakeReady"/> would give something to do.</summary>
+    // The hard state last handed to the host. Invariant: its term never decreases, and a vote once cast does not change
+    // within the term. Its commit index decreases only in DropUnapplied.
+    private HardState _savedHardState;
+    private SnapshotMeta? _receivedSnapshot; // A snapshot that the next Ready must hand to the host.
+
+    /// <summary>True if <see cref="TakeReady"/> has work for the host.</summary>
     public bool HasReady =>
         _messages.Count + _messagesAfterPersist.Count > 0 || _log.Saved < _log.LastIndex || _receivedSnapshot is not null ||
         IsHardStateDue || _handedOut < _commit || _reads.HasOutput || IsReadRoundDue || IsAnyAppendDue;
@@ -33,12 +36,18 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>True if each new commit index is saved, so that a restart without a quorum applies as much.</summary>
+    /// <summary>
+    /// If true, each new commit index is persisted, so that the replica can apply the same entries after a restart
+    /// without a quorum.
+    /// </summary>
     public bool SavesCommit { get; set; }
 
     private HardState CurrentHardState => new(_term, _vote, _commit);
 
-    /// <summary>The commit index alone is usually not worth a sync: see <see cref="TakeHardState"/>.</summary>
+    /// <summary>
+    /// True if the hard state must be written now. A new commit index alone usually does not justify an fsync; see
+    /// <see cref="TakeHardState"/>.
+    /// </summary>
     private bool IsHardStateDue => _term != _savedHardState.Term || _vote != _savedHardState.Vote
         || (SavesCommit && _commit != _savedHardState.Commit);
 
@@ -56,7 +65,7 @@ public sealed partial class RaftCore
         bool persists = hardState is not null || writes;
         if (!persists && _persists.IsEmpty)
         {
-            // All that these messages promise is on disk.
+            // No write is outstanding, so the state that these messages depend on is already durable.
             _messages.AddRange(_messagesAfterPersist);
             _messagesAfterPersist.Clear();
         }
@@ -81,15 +90,17 @@ public sealed partial class RaftCore
         };
     }
 
-    /// <summary>The Ready with this token, and all before it, are durable.</summary>
-    /// <param name="persistToken">Of a Ready taken before. One confirmed already is ignored.</param>
+    /// <summary>Reports that the Ready with this token, and all earlier ones, are durable.</summary>
+    /// <param name="persistToken">
+    /// A <see cref="Ready.PersistToken"/>. A token that was already reported is ignored.
+    /// </param>
     public void Persisted(ulong persistToken)
     {
         if (!_persists.TryComplete(persistToken, out PersistRecord record)) { return; }
         _log.PersistedTo(record.Last);
         if (_role == Role.Leader)
         {
-            // The leader counts itself only now, like any follower (thesis, 10.2.1).
+            // Like any follower, the leader counts toward the quorum only for its durable entries (thesis, 10.2.1).
             if (Peer(_id) is { } self && self.Accept(_log.Durable, counts: true)) { LeaderCommit(); }
         }
         else if (_role == Role.Candidate && record.Term == _term && record.Vote == _id)
@@ -99,7 +110,10 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>Ends the last <see cref="Ready"/>, so that a quiet group keeps none of its entries alive.</summary>
+    /// <summary>
+    /// Releases the entries and messages of the last <see cref="Ready"/>, so that an idle group does not keep them in
+    /// memory.
+    /// </summary>
     public void ReleaseReady()
     {
         _takenEntries.Clear();
@@ -108,8 +122,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// A changed commit index goes to disk together with the next entries at the latest. So a replica that holds a membership
-    /// change also knows, after any restart, that the change before it was committed, and counts no outdated majorities.
+    /// Returns the hard state to persist, or null. A new commit index is persisted with the next entries at the latest.
+    /// A replica that stores a membership change therefore knows, even after a restart, that the previous change was
+    /// committed, and does not count an outdated quorum.
     /// </summary>
     private HardState? TakeHardState(bool isWritingAnyway)
     {
@@ -132,7 +147,9 @@ public sealed partial class RaftCore
 
     private void SendAfterPersist(RaftMessage message) => _messagesAfterPersist.Add(message);
 
-    /// <summary>What was filled is taken; what was taken before is filled anew.</summary>
+    /// <summary>
+    /// Swaps two buffers: the filled one becomes the output, and the previous output is cleared for reuse.
+    /// </summary>
     internal static void Turn<T>(ref List<T> filled, ref List<T> taken)
     {
         (filled, taken) = (taken, filled);

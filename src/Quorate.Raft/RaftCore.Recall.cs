@@ -3,56 +3,69 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// What a replica does before it promises anything in a new run. Its disk may be an old copy (a restored image), and then votes and
-/// acknowledgements of its own are missing there. So it asks all voters for their term and last entry, and until they have answered
-/// it neither votes nor campaigns, confirms no entry and no leadership. Why that is enough: Recall.md.
+/// Recovery from a stale disk. The Raft paper assumes that a disk never loses durable writes, but a disk restored from
+/// an image lacks the replica's latest votes and acknowledgements (its promises). A restarted replica therefore asks
+/// all voters for their term and last entry. Until they reply, it does not vote, campaign, acknowledge entries or
+/// confirm read rounds. Recall.md explains why this is sufficient.
 /// </summary>
-/// <remarks>The idea is the recovery of Viewstamped Replication Revisited (Liskov and Cowling, 2012), section 4.3.</remarks>
+/// <remarks>
+/// The idea comes from the recovery protocol of Viewstamped Replication Revisited (Liskov and Cowling, 2012), section
+/// 4.3.
+/// </remarks>
 public sealed partial class RaftCore
 {
-    // A voter that is away for so many election timeouts is taken to be gone: without this a group of three with one lost could not
-    // be restarted. Our own choice: longer than a restart, a partition or a long pause usually takes.
+    // The number of election timeouts after which a silent voter is considered gone. Without this limit, a group of
+    // three that has lost one replica could not restart. It exceeds a typical restart, partition or pause.
     private const int RecallTimeouts = 5;
 
-    // A floor lasts twice as long: who holds it may have been restarted too, and then it asks for so long itself before it can campaign.
+    // The number of election timeouts without a leader after which the vote floor expires. The replica that has the
+    // floor's entry may have restarted too, and may need RecallTimeouts before it can campaign.
     private const int FloorTimeouts = 2 * RecallTimeouts;
 
     private readonly SortedDictionary<ReplicaId, RecallReply> _recalled = [];
-    private ulong _life; // Not 0 while recalling.
-    private ulong _run; // Names this run of the replica; 0 if it is the first.
-    private long _recallTicks;
-    private LogPosition _floor; // Nobody whose log ends before this gets our vote, nor do we.
-    private LogPosition _promised; // The part of it that we know for certain, and that never lapses.
-    private AppendEntriesReply? _withheldAnswer;
+    private ulong _life; // Equals _run while the recall is in progress, and is 0 otherwise.
+    private ulong _run; // The incarnation id, unique to this start of the replica. 0 for a new replica.
+    private long _recallTicks; // Ticks since the recall began. After the recall, ticks without a leader.
 
-    /// <summary>True while the replica does not know yet what it had promised before it was started.</summary>
+    // The vote floor. The replica votes only for a candidate whose log reaches this position, and campaigns only if its
+    // own log does. Invariant: _floor is at least as up to date as _promised.
+    private LogPosition _floor;
+    private LogPosition _promised; // The part of the floor that never expires. See RaftState.Promised.
+    private AppendEntriesReply? _withheldAnswer; // The acknowledgement to send when the recall ends.
+
+    /// <summary>True while the restarted replica waits for the other voters' replies.</summary>
     public bool IsRecalling => _life != 0;
 
-    /// <summary>How the questions at the start ended, once they did.</summary>
+    /// <summary>The result of the recall. Null if there was none or it is still in progress.</summary>
     public RecallOutcome? Recalled { get; private set; }
 
-    /// <summary>True once all is known that it had promised, and its durable log reaches as far.</summary>
+    /// <summary>True once the recall is complete and the durable log reaches the vote floor.</summary>
     public bool HoldsWhatItPromised => !IsRecalling && IsAtLeast(Durable, _floor);
 
-    /// <summary>What a replica must stand by that takes the place of this one without its log: see <see cref="RaftState.Promised"/>.</summary>
+    /// <summary>
+    /// The position that this replica must remember if it is rebuilt without its log. See
+    /// <see cref="RaftState.Promised"/>.
+    /// </summary>
     public LogPosition Promises => IsAtLeast(Durable, _promised) ? Durable : _promised;
 
-    // Before a received snapshot is durable, its last entry stands for all that the log before it had promised: it is committed.
+    // The last durable entry. While a received snapshot is not yet durable, its position takes that place: it is
+    // committed, so it covers everything that the replaced log had acknowledged.
     private LogPosition Durable =>
         _log.Durable >= _log.Compacted.Index && _log.TermAt(_log.Durable) is { } term ? new(_log.Durable, term) : _log.Compacted;
 
-    /// <summary>What this replica says to one that has started. Changes nothing.</summary>
+    /// <summary>Builds the reply to a <see cref="Recall"/>, without changing any state.</summary>
     public RecallReply AnswerRecall(Recall question)
     {
         LogPosition last = IsAtLeast(_floor, _log.Last) ? _floor : _log.Last;
         return new(HeaderTo(question.From), question.Life, last, _applied, _membership);
     }
 
-    /// <summary>True while it waits for other voters' answers, or for entries that its log lacks.</summary>
+    /// <summary>True while the replica waits for recall replies, or for its log to reach the vote floor.</summary>
     public bool AwaitsPromises => IsRecalling || !IsAtLeast(_log.Last, _floor);
 
     /// <summary>
-    /// Stops waiting for answers and entries that only lost replicas could give. The operator has accepted their loss.
+    /// Stops waiting for replies and entries that only lost replicas could supply. Call it only after the operator has
+    /// accepted their loss.
     /// </summary>
     public void WaivePromises()
     {
@@ -65,7 +78,8 @@ public sealed partial class RaftCore
         _promised = promised;
         _floor = promised;
 
-        // Alone there is nobody to ask, if its log says so too. One that knows no membership yet learns from a snapshot whom to ask.
+        // A sole voter has no replica to ask, unless an unapplied change may add one. A replica without a membership
+        // asks the leader once it hears from one.
         _run = life;
         bool isAlone = _membership.Voters is [var only] && only == _id && !_membership.IsJoint && !HasUnappliedMembership;
         if (life == 0 || isAlone) { return; }
@@ -73,7 +87,7 @@ public sealed partial class RaftCore
         AskVoters();
     }
 
-    // Neither side's term matters here: a replica that has been away must not disturb those that were not.
+    // Recall messages bypass the term checks, so that a returning replica does not disrupt the group.
     private void StepRecall(RaftMessage message)
     {
         switch (message)
@@ -103,8 +117,8 @@ public sealed partial class RaftCore
         }
         else if (_floor != _promised)
         {
-            // Nobody who holds it comes to lead. A leader that fell silent is still
-            // ours: who may not campaign forgets none.
+            // The floor expires if no replica that reaches it becomes leader. A known leader is not enough to reset the
+            // timer: a replica that may not campaign never forgets a leader that has gone silent.
             bool hearsLeader = !_leader.IsNone && _electionElapsed < _options.ElectionTicks;
             _recallTicks = hearsLeader ? 0 : _recallTicks + 1;
             if (_recallTicks >= FloorTimeouts * _options.ElectionTicks) { _floor = _promised; }
@@ -121,7 +135,7 @@ public sealed partial class RaftCore
 
     private bool HaveAllAnswered => !NewestMembership.Voters.IsEmpty && VotersToAsk.All(_recalled.ContainsKey) && !HasUnappliedMembership;
 
-    // One that knows no members asks the leader that speaks to it, which tells them.
+    // A replica without a membership asks the current leader, whose reply contains the membership.
     private IEnumerable<ReplicaId> VotersToAsk
     {
         get
@@ -132,7 +146,7 @@ public sealed partial class RaftCore
         }
     }
 
-    // Members may have changed since our disk was written.
+    // The most recent membership in any reply or on this replica. It may have changed since the disk was written.
     private Membership NewestMembership
     {
         get
@@ -166,16 +180,17 @@ public sealed partial class RaftCore
         AppendEntriesReply? withheld = _withheldAnswer;
         if (term > _term) { BecomeFollower(term, ReplicaId.None); }
 
-        // For whom we voted in that term, if not for the one on the disk, nobody may remember. A vote for ourselves asks for nothing.
+        // The replica may have voted in this term and lost the record. A vote for itself, without a campaign, keeps it
+        // from voting a second time.
         if (_vote.IsNone) { _vote = _id; }
         if (withheld is { } answer && answer.Term == _term) { SendAfterPersist(answer); }
         _withheldAnswer = null;
     }
 }
 
-/// <summary>What a replica that was started has learnt of its earlier promises.</summary>
-/// <param name="Term">It votes for nobody else up to this term.</param>
-/// <param name="Floor">It elects nobody whose log ends before this.</param>
-/// <param name="Last">Where its own log ended.</param>
-/// <param name="Missing">Voters that did not answer in time.</param>
+/// <summary>The result of a restarted replica's recall.</summary>
+/// <param name="Term">The highest known term. The replica casts no new vote up to and including this term.</param>
+/// <param name="Floor">The vote floor: a candidate's log must reach this position.</param>
+/// <param name="Last">The last entry of the replica's own log when the recall ended.</param>
+/// <param name="Missing">The number of voters that did not reply in time.</param>
 public sealed record RecallOutcome(Term Term, LogPosition Floor, LogPosition Last, int Missing);

@@ -3,19 +3,30 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>Log replication (Raft paper, 5.3 and 5.4.2; thesis, 10.2.1 for the leader that writes in parallel).</summary>
+/// <summary>
+/// Log replication (Raft paper, 5.3 and 5.4.2). The leader writes its own log in parallel with the followers (thesis,
+/// 10.2.1).
+/// </summary>
 public sealed partial class RaftCore
 {
     private readonly Func<ReplicaId, ulong> _indexHeld;
-    private LogIndex _heardCommit; // What leaders have said.
-    private LogIndex _sharedWithLeader; // Our log was found to be the leader's up to here, in this term and this run.
-    private ImmutableArray<Progress> _peers = []; // On a leader: everybody, itself and those that leave included, sorted. Empty on others.
+    private LogIndex _heardCommit; // The highest commit index in any append received. It may exceed the log.
+
+    // The index up to which this incarnation has matched its log with the current term's leader. Reset with the term.
+    private LogIndex _sharedWithLeader;
+
+    // On the leader: all replicas sorted by id, including the leader and those that are leaving. Empty otherwise.
+    private ImmutableArray<Progress> _peers = [];
+
+    // Invariant: on the leader, the total payload size of the entries after _commit. 0 otherwise.
     private long _uncommittedBytes;
 
-    /// <summary>Appends one entry with this payload, if this replica leads. The payload must not change as long as the log holds the entry (<see cref="CompactLog"/>).</summary>
-    /// <param name="payload">The entry's payload.</param>
-    /// <param name="position">Index and term it got.</param>
-    /// <remarks>Entries proposed between two calls of <see cref="TakeReady"/> travel together.</remarks>
+    /// <summary>Proposes a command. Only the leader accepts it.</summary>
+    /// <param name="payload">
+    /// The entry's payload. The caller must not modify it until the entry is compacted (<see cref="CompactLog"/>).
+    /// </param>
+    /// <param name="position">The index and term of the new entry, if it was appended.</param>
+    /// <remarks>Entries proposed between two calls of <see cref="TakeReady"/> are sent as one batch.</remarks>
     public ProposeOutcome Propose(ReadOnlyMemory<byte> payload, out LogPosition position)
     {
         position = default;
@@ -25,11 +36,11 @@ public sealed partial class RaftCore
         return ProposeOutcome.Appended;
     }
 
-    /// <summary>The last message to this replica did not arrive (connection lost): probe instead of streaming.</summary>
-    /// <param name="peer">Ignored if it is nobody we send to.</param>
+    /// <summary>Reports that the connection to a replica broke. The leader stops streaming to it, and probes.</summary>
+    /// <param name="peer">The replica. The call has no effect if this replica does not replicate to it.</param>
     public void ReportUnreachable(ReplicaId peer)
     {
-        // What was in flight may be lost. The next heartbeat's answer shows that the peer is back.
+        // Messages in flight may be lost. Probing starts when the peer responds to a heartbeat.
         if (Peer(peer) is { State: ProgressState.Replicate } progress && peer != _id) { progress.BecomeProbe(pause: true); }
     }
 
@@ -38,7 +49,7 @@ public sealed partial class RaftCore
         if (_role != Role.Leader) { return ProposeOutcome.NotLeader; }
         if (!_transferee.IsNone || IsForcing) { return ProposeOutcome.Transferring; }
 
-        // With nothing uncommitted, any size goes, else a large entry could never be proposed.
+        // If nothing is uncommitted, any size is accepted. Otherwise a large entry could never be proposed.
         bool fits = bytes == 0 || _uncommittedBytes == 0 || _uncommittedBytes + bytes <= _options.MaxUncommittedBytes;
         return fits ? ProposeOutcome.Appended : ProposeOutcome.TooMuchUncommitted;
     }
@@ -52,20 +63,20 @@ public sealed partial class RaftCore
         return entry.Position;
     }
 
-    /// <summary>Figure 2, "AppendEntries RPC", receiver's side.</summary>
+    /// <summary>Handles <see cref="AppendEntries"/> on a follower (Raft paper, figure 2).</summary>
     private void FollowAppend(AppendEntries append)
     {
         _heardCommit = LogIndex.Max(_heardCommit, append.Commit);
         if (append.Previous.Index < _commit)
         {
-            // Committed entries agree by the Leader Completeness Property: tell the leader where to go on.
+            // By Leader Completeness, the committed entries match the leader's. The leader can continue after them.
             AnswerAppend(append.From, _commit);
         }
         else if (_log.Matches(append.Previous) && !IsBlank)
         {
             AppendFromLeader(append.Entries);
 
-            // Not beyond the last new entry: what follows it in our log may not be the leader's.
+            // Commit no further than the last entry in the message, because later entries may not match the leader's.
             CommitTo(LogIndex.Min(append.Commit, append.LastIndex));
             AnswerAppend(append.From, append.LastIndex);
         }
@@ -77,7 +88,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// We know of no membership, and the log does not tell the first one: a snapshot must. A refusal at index 0 says so.
+    /// True for a joining replica. No log entry contains the initial membership, so the replica rejects an append at
+    /// index 0, which makes the leader send a snapshot.
     /// </summary>
     private bool IsBlank => _membership.Voters.IsEmpty && _log.LastIndex == LogIndex.Zero;
 
@@ -116,32 +128,34 @@ public sealed partial class RaftCore
 
     private void FollowHeartbeat(Heartbeat heartbeat)
     {
-        // The leader never names more than we confirmed to hold. But we may have confirmed it before our disk went back in time:
-        // only what this run has compared with the leader's log counts.
+        // A heartbeat's commit index never exceeds what this follower has acknowledged. After a restart, however, the
+        // disk may be stale, so the follower commits only entries that this incarnation has matched with the leader.
         LogIndex compared = _run != 0 ? _sharedWithLeader : _log.LastIndex;
         CommitTo(LogIndex.Min(heartbeat.Commit, compared));
         if (heartbeat.Commit > LogIndex.Max(compared, _commit))
         {
-            // What our last run confirmed reached the leader after the question of this one, or the question never reached it: it has nothing to
-            // send, and we may commit nothing. So it must compare again, and know why.
+            // The leader's match index comes from an earlier incarnation: the Recall was lost, or an old
+            // acknowledgement arrived after it. The leader may have nothing to send, and this follower cannot commit.
+            // Repeat the Recall and reject the index, so that the leader probes again.
             Probes.ConfirmedByLastRun.Hit();
             Send(new Recall(HeaderTo(heartbeat.From), _run));
             LogPosition hint = _log.LastAtMost(heartbeat.Commit, heartbeat.Term);
             SendAfterPersist(new AppendEntriesReply(HeaderTo(heartbeat.From), false, heartbeat.Commit, hint));
         }
 
-        // The echo of a round says that we have followed no later leader, which we cannot know yet.
+        // Echoing a read round asserts that this replica has followed no later leader. It cannot know that during a
+        // recall.
         Send(new HeartbeatReply(HeaderTo(heartbeat.From), IsRecalling ? 0 : heartbeat.ReadRound));
     }
 
     private void LeadAppendReply(AppendEntriesReply reply)
     {
-        // An index we never had is nothing a follower of ours can have said.
+        // Ignore unknown senders, and an index beyond the log, which cannot answer an append of this leader.
         if (Peer(reply.From) is not { } peer || reply.Index > _log.LastIndex) { return; }
         peer.IsActive = true;
         if (!reply.Accepted)
         {
-            // The hint's term lets us skip all our entries of later terms at once (end of 5.3).
+            // The hint's term lets the leader skip all its entries of later terms in one step (Raft paper, end of 5.3).
             LogIndex hint = _log.LastAtMost(reply.Hint.Index, reply.Hint.Term).Index;
             if (hint.Next < reply.Index) { Probes.SkipsTerms.Hit(); }
             peer.Refuse(reply.Index, hint);
@@ -172,7 +186,10 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>Commits what a majority holds, if it is of our term: older entries only with it (5.4.2, figure 8).</summary>
+    /// <summary>
+    /// Advances the commit index to the highest index that a quorum stores, if that entry is from the current term.
+    /// Entries of earlier terms commit only together with such an entry (Raft paper, 5.4.2 and figure 8).
+    /// </summary>
     private void LeaderCommit()
     {
         var index = new LogIndex(Reached(_indexHeld));
@@ -190,7 +207,10 @@ public sealed partial class RaftCore
 
     private ulong HeldBy(ReplicaId voter) => Peer(voter)?.Counted.Value ?? 0;
 
-    /// <summary>A new leader knows neither what is committed nor that it is not deposed before this (thesis, 6.4 and 4.1).</summary>
+    /// <summary>
+    /// True once an entry of the current term is committed. Until then, a new leader does not know which entries are
+    /// committed, so it serves no reads (thesis, 6.4) and changes no membership.
+    /// </summary>
     private bool HasCommittedInTerm => _log.TermAt(_commit) == _term;
 
     private void CommitTo(LogIndex index)
@@ -218,7 +238,7 @@ public sealed partial class RaftCore
 
     private bool IsAppendDue(Progress peer) => peer.Id != _id && peer.IsAppendDue(_log, _commit);
 
-    /// <summary>Sends every follower what it may get by now.</summary>
+    /// <summary>Sends each follower as many appends as flow control allows.</summary>
     private void SendAppends()
     {
         foreach (Progress peer in _peers)
@@ -232,7 +252,7 @@ public sealed partial class RaftCore
         LogIndex previous = peer.Next.Previous;
         long bytes = 0;
 
-        // Full window: empty, only for the commit index.
+        // If the window is full, the append is empty. It carries the commit index, or detects a lost message.
         bool withEntries = peer.State == ProgressState.Probe || !peer.IsPaused;
         ImmutableArray<LogEntry> entries = withEntries
             ? _log.Slice(peer.Next, _log.LastWithin(peer.Next, _log.LastIndex, _options.MaxAppendBytes, out bytes))
@@ -250,7 +270,7 @@ public sealed partial class RaftCore
         }
     }
 
-    // Not beyond what the follower holds for certain: it cannot check a heartbeat against its log.
+    // The commit index is capped at the match index, because a heartbeat has no log consistency check.
     private void SendHeartbeat(Progress peer) =>
         Send(new Heartbeat(HeaderTo(peer.Id), LogIndex.Min(_commit, peer.Match), _reads.OpenRound));
 }

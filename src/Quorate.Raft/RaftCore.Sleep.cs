@@ -3,20 +3,23 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// A group on which nothing is under way sleeps: its hosts stop to tick it, and no heartbeats go. Why that is safe, and what wakes it:
-/// Sleep.md.
+/// Sleep, also known as quiescence: the hosts stop ticking an idle group, so it sends no heartbeats. Sleep.md explains
+/// why this is safe and what wakes the group.
 /// </summary>
 public sealed partial class RaftCore
 {
-    private long _busyTick; // When this leader last appended or began a round of reads.
-    private (Term Term, ReplicaId Leader) _unreachable; // The last one that was forgotten for it.
+    private long _busyTick; // The tick at which this leader last appended an entry, started a read round or woke.
+    private (Term Term, ReplicaId Leader) _unreachable; // The last leader that was reported unreachable.
 
     /// <summary>
-    /// Lets a leader sleep that has had nothing to do for an election timeout and whose followers, as far as they are heard, hold and know
-    /// all that it does. They are told to sleep as well.
+    /// Puts the leader to sleep if it has been idle for an election timeout and all reachable followers have its whole
+    /// log. The leader tells those followers to sleep too.
     /// </summary>
-    /// <param name="hears">Whether the host has heard the node of a replica lately. Without a majority nobody sleeps.</param>
-    /// <returns>True if the host need not tick it until something happens.</returns>
+    /// <param name="hears">
+    /// Returns true if the host has recently heard from a replica's node. The leader sleeps only if a quorum is
+    /// reachable.
+    /// </param>
+    /// <returns>True if the host may stop ticking this replica until it wakes.</returns>
     public bool TryFallAsleep(Func<ReplicaId, bool> hears)
     {
         bool mayRest = IsSleepDue && IsQuiet && HasCommittedInTerm && !_membership.IsJoint &&
@@ -28,7 +31,7 @@ public sealed partial class RaftCore
             if (isBehind || peer.Leaving > 0) { return false; }
         }
 
-        // Who is not heard is woken, or wakes us, when it is back.
+        // An unreachable follower is woken, or wakes the leader, when its node returns.
         foreach (Progress peer in _peers)
         {
             if (peer.Id != _id && hears(peer.Id)) { Send(new Heartbeat(HeaderTo(peer.Id), _commit, Heartbeat.GoodNight)); }
@@ -44,8 +47,13 @@ public sealed partial class RaftCore
     public bool IsSleepDue => _role == Role.Leader && _ticks - _busyTick >= _options.ElectionTicks
         && _heartbeatElapsed == _options.HeartbeatTicks - 1;
 
-    /// <summary>Takes a leader's good night, if it finds this replica with nothing to do either.</summary>
-    /// <returns>True if the host need not tick it until something happens; false: step it like any heartbeat, and its answer wakes the leader.</returns>
+    /// <summary>
+    /// Handles the leader's sleep heartbeat. The follower sleeps if it is idle and has the same commit index.
+    /// </summary>
+    /// <returns>
+    /// True if the host may stop ticking this replica until it wakes. If false, the host passes the heartbeat to
+    /// <see cref="Step"/>, and the response wakes the leader.
+    /// </returns>
     public bool TryFollowIntoSleep(Heartbeat goodNight)
     {
         bool sleeps = goodNight.To == _id && goodNight.Term == _term && _role == Role.Follower && _leader == goodNight.From &&
@@ -54,12 +62,12 @@ public sealed partial class RaftCore
         return sleeps;
     }
 
-    /// <summary>Something has happened, and the host ticks again.</summary>
-    /// <param name="hearsLeader">Whether it has heard the leader's node lately.</param>
-    /// <param name="tellsLeader">The leader may sleep, and is to know: others that are awake wait for its heartbeats.</param>
+    /// <summary>Reports that the host has resumed ticking this replica.</summary>
+    /// <param name="hearsLeader">True if the host has recently heard from the leader's node.</param>
+    /// <param name="tellsLeader">True to wake the leader too, because this follower now expects heartbeats.</param>
     public void WakeUp(bool hearsLeader, bool tellsLeader)
     {
-        _electionElapsed = 0; // The time asleep is nobody's silence.
+        _electionElapsed = 0; // Time spent asleep does not count toward the election timeout.
         if (_role == Role.Leader)
         {
             _busyTick = _ticks;
@@ -69,14 +77,15 @@ public sealed partial class RaftCore
         else if (tellsLeader && !_leader.IsNone) { Send(new HeartbeatReply(HeaderTo(_leader), 0)); }
     }
 
-    // A leader that has stood still has missed nobody, and sleeps on. A voter that has given it up wakes it by campaigning; a learner must say so.
+    // A leader that was only paused notices no failure and keeps sleeping. A voter that has given up on it wakes it by
+    // campaigning. A learner cannot campaign, so it sends a message instead.
     private void TickLearner()
     {
         bool hasLostLeader = _leader.IsNone && _unreachable.Term == _term && !_unreachable.Leader.IsNone && _membership.IsLearner(_id);
         if (hasLostLeader && _ticks % _options.ElectionTicks == 0) { Send(new HeartbeatReply(HeaderTo(_unreachable.Leader), 0)); }
     }
 
-    // All that there is, is committed, applied and on this disk.
+    // True if every entry is committed, applied and durable, and no recall or sparing request is in progress.
     private bool IsQuiet =>
         _log.LastIndex == _commit && _applied == _commit && _log.Durable == _commit && _persists.IsEmpty && !IsRecalling && _sparing == 0;
 }

@@ -3,10 +3,15 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>Compaction and snapshots (Raft paper, section 7). The bytes of a snapshot are the host's affair.</summary>
+/// <summary>
+/// Log compaction and snapshots (Raft paper, section 7). The host stores and transfers the snapshot data.
+/// </summary>
 public sealed partial class RaftCore
 {
-    /// <summary>Replicas whose next entries are gone from the log, or that have no membership yet, and that wait for a snapshot to be sent by the host. Sorted.</summary>
+    /// <summary>
+    /// The replicas to which the host should send a snapshot, sorted by id. They need entries that are compacted, or
+    /// have no membership yet.
+    /// </summary>
     public ImmutableArray<ReplicaId> SnapshotsWanted
     {
         get
@@ -22,7 +27,9 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>Forgets entries up to and including an index that is applied and durable in the state machine's own files.</summary>
+    /// <summary>
+    /// Discards all entries up to and including an index. They must be durable in the state machine's own files.
+    /// </summary>
     /// <param name="index">At most the applied index.</param>
     public void CompactLog(LogIndex index)
     {
@@ -30,24 +37,28 @@ public sealed partial class RaftCore
         _log.Compact(index);
     }
 
-    /// <summary>The host starts to send this snapshot to a follower; Raft pauses its log until the outcome is known.</summary>
-    /// <param name="to">Ignored if it is nobody we send to.</param>
-    /// <param name="position">The last entry the snapshot contains.</param>
+    /// <summary>
+    /// Reports that the host has started to send a snapshot. The leader pauses replication to that follower until the
+    /// outcome is known.
+    /// </summary>
+    /// <param name="to">The follower. The call has no effect if this replica does not replicate to it.</param>
+    /// <param name="position">The last entry that the snapshot includes.</param>
     public void SnapshotStarted(ReplicaId to, LogPosition position)
     {
         if (to != _id && Peer(to) is { } peer) { peer.BecomeSnapshot(position.Index); }
     }
 
-    /// <summary>The host finished, or gave up, sending a snapshot.</summary>
-    /// <param name="to">Ignored if no snapshot is on its way to it.</param>
-    /// <param name="succeeded">True if the follower has it; what it lacks after it comes from the log.</param>
+    /// <summary>Reports that the host has finished or aborted a snapshot transfer.</summary>
+    /// <param name="to">The follower. The call has no effect if no transfer to it is in progress.</param>
+    /// <param name="succeeded">True if the follower received the snapshot.</param>
     public void ReportSnapshot(ReplicaId to, bool succeeded)
     {
         if (Peer(to) is not { State: ProgressState.Snapshot } peer) { return; }
         if (succeeded) { peer.SnapshotArrived(); }
         else { peer.SnapshotFailed(); }
 
-        // Its answer to the snapshot, or to the next heartbeat, wakes the probe: until then it is busy with it, or away.
+        // The follower is installing the snapshot or is unreachable. Probing resumes when it responds to the snapshot
+        // or to a heartbeat.
         peer.BecomeProbe(pause: true);
     }
 
@@ -61,7 +72,8 @@ public sealed partial class RaftCore
         {
             Probes.SnapshotNotNeeded.Hit();
 
-            // We hold all it contains. Its last entry is committed, by definition, so commit up to there and keep our log.
+            // The log already contains everything in the snapshot. A snapshot includes only committed entries, so
+            // commit up to its position and keep the log.
             CommitTo(snapshot.Position.Index);
             AnswerAppend(header.From, snapshot.Position.Index);
         }
@@ -75,7 +87,7 @@ public sealed partial class RaftCore
     private void Restore(SnapshotMeta snapshot)
     {
         _log.Restore(snapshot.Position);
-        _persists.CutAfter(LogIndex.Zero); // Nothing written before is part of the log any more.
+        _persists.CutAfter(LogIndex.Zero); // Outstanding writes belong to the replaced log.
         _commit = snapshot.Position.Index;
         _applied = _commit;
         _handedOut = _commit;

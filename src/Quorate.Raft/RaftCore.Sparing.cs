@@ -3,21 +3,28 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// What the host asks before it gives up this replica's log and state for damaged files: whether the others can do without them. While
-/// they cannot, the damaged replica may hold the only copy of what a member that lags still needs.
+/// Sparing: before the host discards a replica with corrupt files, the replica checks that the group can do without it.
+/// Until then, it may have the only copy of entries that a lagging replica needs. See Sparing.md.
 /// </summary>
 public sealed partial class RaftCore
 {
-    private readonly SortedDictionary<ReplicaId, long> _asked = []; // When others last asked: who asks has lost its log, or is about to.
-    private readonly SortedDictionary<ReplicaId, long> _held = []; // When others last said that they hold all that we ask for.
-    private ulong _sparing; // Names our question; 0 without one.
+    // The tick of each peer's last Recall. Such a peer may have lost its log, or may be about to discard it.
+    private readonly SortedDictionary<ReplicaId, long> _asked = [];
+
+    // The tick at which each peer last reported that it has reached _toHold and _toApply.
+    private readonly SortedDictionary<ReplicaId, long> _held = [];
+
+    // The id of the sparing request, or 0 if there is none. The next three fields record the tick, the last entry and
+    // the applied index at the time of the request.
+    private ulong _sparing;
     private long _sparingSince;
     private LogPosition _toHold;
     private LogIndex _toApply;
 
     /// <summary>
-    /// True once a quorum without this replica has said that it holds and has applied all that this one had when it began to ask. (Of
-    /// two voters, the other one.) Of several that ask, the one with the lowest number goes first.
+    /// True once a quorum of other voters has stored and applied everything that this replica had at the time of
+    /// <see cref="AskToBeSpared"/>. In a group of two voters, the other voter suffices. If several replicas ask at
+    /// once, the one with the lowest id goes first.
     /// </summary>
     public bool CanBeSpared
     {
@@ -31,8 +38,8 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>Begins to ask the other voters, until the end of this run.</summary>
-    /// <param name="question">Names it; never used before.</param>
+    /// <summary>Starts polling the other voters. Polling continues until this replica stops.</summary>
+    /// <param name="question">A unique, nonzero id for the request.</param>
     public void AskToBeSpared(ulong question)
     {
         _sparing = question;
@@ -42,7 +49,10 @@ public sealed partial class RaftCore
         AskHolders();
     }
 
-    /// <summary>True if another replica holds what this one had when it began to ask, and asks for nothing itself: it can lead in our place.</summary>
+    /// <summary>
+    /// True if another replica can replace this one as leader: it has everything that this replica had at the time of
+    /// <see cref="AskToBeSpared"/>, and has not recently sent a <see cref="Recall"/> itself.
+    /// </summary>
     public bool CanTakeOver(ReplicaId other) => IsRecent(_held, other) && !IsRecent(_asked, other);
 
     private bool IsRecent(SortedDictionary<ReplicaId, long> times, ReplicaId id) =>
@@ -51,7 +61,7 @@ public sealed partial class RaftCore
     private void NoteHolder(RecallReply reply)
     {
         if (IsAtLeast(reply.Last, _toHold) && reply.Applied >= _toApply) { _held[reply.From] = _ticks; }
-        else { _held.Remove(reply.From); } // It may have lost what it held.
+        else { _held.Remove(reply.From); } // The peer may have lost entries since its last reply.
     }
 
     private void TickSparing()

@@ -3,10 +3,14 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// Raft for one replica of one shard: takes messages and ticks, changes its state, queues output for <see cref="TakeReady"/>.
-/// No I/O, no clock, no thread; the same calls with the same seed give the same outputs.
+/// The Raft state machine of one replica of one shard. It consumes messages and ticks, and queues output for
+/// <see cref="TakeReady"/>. Its caller, the host, does all I/O. The class uses no clock or thread, so the same calls
+/// with the same seed produce the same output.
 /// </summary>
-/// <remarks>Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014); Ongaro's thesis for the rest.</remarks>
+/// <remarks>
+/// "The paper" is Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014, extended version).
+/// "The thesis" is Ongaro, "Consensus: Bridging Theory and Practice" (2014).
+/// </remarks>
 public sealed partial class RaftCore
 {
     private readonly ShardId _shard;
@@ -15,26 +19,33 @@ public sealed partial class RaftCore
     private readonly Prng _random;
     private readonly RaftLog _log;
     private readonly PersistQueue _persists = new();
+
+    // Invariant: a candidate or leader has voted for itself, and only the leader has _leader == _id.
     private Role _role = Role.Follower;
-    private Term _term;
-    private ReplicaId _vote;
+    private Term _term; // Never decreases, and is at least the term of the last entry.
+    private ReplicaId _vote; // Changes at most once per term, from none to a replica.
     private ReplicaId _leader;
+
+    // Invariant: _log.Compacted.Index <= _applied <= _handedOut <= _commit <= _log.LastIndex. None of the three fields
+    // decreases, except in DropUnapplied.
     private LogIndex _commit;
-    private LogIndex _applied;
-    private LogIndex _handedOut; // Committed entries up to here are in some Ready.
-    private Membership _membership;
+    private LogIndex _applied; // The last index that the host has reported as applied.
+    private LogIndex _handedOut; // The last committed index that was handed to the host to apply.
+    private Membership _membership; // The membership as of _applied.
+
+    // Timers, in ticks. On the leader, _electionElapsed times the quorum check and a leadership transfer.
     private long _ticks;
     private long _electionElapsed;
     private int _heartbeatElapsed;
     private int _electionTimeout;
 
-    /// <summary>Starts a replica from what its disk holds.</summary>
-    /// <param name="shard">The group.</param>
-    /// <param name="id">This replica.</param>
-    /// <param name="options">Timers and limits.</param>
-    /// <param name="state">What its disk holds.</param>
-    /// <param name="random">For election timeouts; a stream of its own.</param>
-    /// <exception cref="ArgumentException">The options have problems.</exception>
+    /// <summary>Starts a replica from its durable state.</summary>
+    /// <param name="shard">The Raft group.</param>
+    /// <param name="id">The id of this replica.</param>
+    /// <param name="options">The timers and limits.</param>
+    /// <param name="state">The state recovered from disk.</param>
+    /// <param name="random">The source of election timeouts. It must not be shared.</param>
+    /// <exception cref="ArgumentException">The options are invalid.</exception>
     public RaftCore(ShardId shard, ReplicaId id, RaftOptions options, RaftState state, Prng random)
     {
         if (options.Problems().FirstOrDefault() is { } problem) { throw new ArgumentException(problem, nameof(options)); }
@@ -47,7 +58,8 @@ public sealed partial class RaftCore
         Invariant.Holds(state.HardState.Commit <= _log.LastIndex, $"{state.HardState} and a log that ends at {_log.Last}");
         Invariant.Holds(state.Applied <= _log.LastIndex, $"applied {state.Applied} and a log that ends at {_log.Last}");
 
-        // A snapshot, or state applied from entries a majority had, may be on disk without the hard state that went with it.
+        // A snapshot or applied state can reach the disk before the matching hard state. The term and the commit index
+        // are therefore raised to what the log and the state machine imply.
         _term = state.HardState.Term > _log.Last.Term ? state.HardState.Term : _log.Last.Term;
         _vote = _term == state.HardState.Term ? state.HardState.Vote : ReplicaId.None;
         _savedHardState = state.HardState;
@@ -63,46 +75,48 @@ public sealed partial class RaftCore
         BeginRecall(state.Life, state.Promised);
     }
 
-    /// <summary>State, for the host's decisions and for people.</summary>
+    /// <summary>A copy of the replica's state, for the host and for monitoring.</summary>
     public RaftStatus Status => new(
         _id, _role, _term, _vote, _leader, _commit, _applied, _log.FirstIndex, _log.LastIndex, _membership, _transferee,
         [.. _peers.Where(peer => peer.Id != _id && peer.Leaving == 0).Select(static peer => peer.View())]);
 
-    /// <summary>What this replica does.</summary>
+    /// <summary>The current role.</summary>
     public Role Role => _role;
 
-    /// <summary>Its term.</summary>
+    /// <summary>The current term.</summary>
     public Term Term => _term;
 
-    /// <summary>Whom it takes for the leader, or none.</summary>
+    /// <summary>The known leader of the current term, or none.</summary>
     public ReplicaId Leader => _leader;
 
-    /// <summary>Whom it voted for in its term, or none.</summary>
+    /// <summary>The candidate that this replica voted for in the current term, or none.</summary>
     public ReplicaId Vote => _vote;
 
     /// <summary>The membership as of the last applied membership entry.</summary>
     public Membership Membership => _membership;
 
-    /// <summary>Highest index known to be committed.</summary>
+    /// <summary>The highest index known to be committed.</summary>
     public LogIndex Commit => _commit;
 
-    /// <summary>Highest index that is committed as far as this replica has heard; entries up to there may still be on their way to it.</summary>
+    /// <summary>The highest commit index that this replica has seen. Its log may not reach that index yet.</summary>
     public LogIndex HeardCommit => LogIndex.Max(_commit, _heardCommit);
 
-    /// <summary>Last index of the log.</summary>
+    /// <summary>The index of the last entry in the log.</summary>
     public LogIndex LastIndex => _log.LastIndex;
 
-    /// <summary>The last entry of the log, with its term.</summary>
+    /// <summary>The index and term of the last entry in the log.</summary>
     public LogPosition Last => _log.Last;
 
     /// <summary>
-    /// Entries up to here are on this replica's disk; 0 while a received snapshot is not. Committed entries beyond it may be
-    /// applied, but the state machine's files must not get ahead of it: after a crash, entries that were about to be replaced
-    /// would follow a state that was made without them.
+    /// The last index that is durable on this replica, or 0 while a received snapshot is not yet durable.
     /// </summary>
+    /// <remarks>
+    /// The host may apply committed entries beyond this index, but must not make the resulting state durable first.
+    /// Otherwise, after a crash, the log could hold outdated entries that conflict with that state.
+    /// </remarks>
     public LogIndex DurableIndex => _log.Durable;
 
-    /// <summary>The last entries of the log, oldest first; fewer if it holds no more.</summary>
+    /// <summary>Returns up to <paramref name="most"/> entries from the end of the log, in log order.</summary>
     public IReadOnlyList<LogEntry> Tail(int most)
     {
         var entries = new List<LogEntry>();
@@ -111,17 +125,23 @@ public sealed partial class RaftCore
         return entries;
     }
 
-    /// <summary>Bytes of payload held in the log.</summary>
+    /// <summary>The total payload size of the entries in the log.</summary>
     public long LogBytes => _log.Bytes;
 
-    /// <summary>The size of a leader's entries that are not committed yet; 0 on other replicas.</summary>
+    /// <summary>On the leader, the total payload size of the uncommitted entries. 0 on other replicas.</summary>
     public long UncommittedBytes => _uncommittedBytes;
 
-    /// <summary>The term of an entry, or null if it is not in the log any more or not yet. Known for the last compacted one too.</summary>
+    /// <summary>
+    /// Returns the term of an entry, or null if the index is outside the log. The term of the last compacted entry is
+    /// still known.
+    /// </summary>
     public Term? TermAt(LogIndex index) => _log.TermAt(index);
 
-    /// <summary>Takes one message from a peer. Changes this replica's state and queues output; nothing else.</summary>
-    /// <param name="message">Of this shard. One meant for another replica (an earlier copy on this node) is ignored.</param>
+    /// <summary>Handles one message from a peer. It only changes this replica's state and queues output.</summary>
+    /// <param name="message">
+    /// A message for this shard. It is ignored if it is addressed to another replica, such as an earlier one on this
+    /// node.
+    /// </param>
     public void Step(RaftMessage message)
     {
         Invariant.Holds(message.Shard == _shard, $"message for {message.Shard} reached {_shard}");
@@ -144,7 +164,7 @@ public sealed partial class RaftCore
             Probes.VoteWithheld.Hit();
             if (withheld.IsPreVote && !_membership.Contains(message.From))
             {
-                // It may have been removed without hearing of it, and would ask for ever.
+                // The sender may have been removed without learning of it, and would otherwise ask forever.
                 Probes.StrangerTold.Hit();
                 Send(RefuseAsRemoved(withheld));
             }
@@ -152,7 +172,7 @@ public sealed partial class RaftCore
             return;
         }
 
-        // A pre-vote, and the grant of one, name a term that nobody has entered yet (Raft thesis, 9.6).
+        // A pre-vote request and its grant carry a future term, which the receiver must not adopt (thesis, 9.6).
         bool announcesTerm = message is not (RequestVote { IsPreVote: true } or RequestVoteReply { IsPreVote: true, Granted: true });
         if (message.Term > _term && announcesTerm)
         {
@@ -182,7 +202,7 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>One tick of the host's clock has passed.</summary>
+    /// <summary>Advances the logical clock by one tick.</summary>
     public void Tick()
     {
         _ticks++;
@@ -208,28 +228,32 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Replaces the election timeout drawn at random, until the next one is drawn (with each change of term, leader or role).
-    /// For tests that need to say who campaigns.
+    /// Overrides the randomized election timeout until the next change of term or role. Tests use it to control which
+    /// replica campaigns.
     /// </summary>
-    /// <param name="ticks">At least 1.</param>
+    /// <param name="ticks">The timeout, at least 1.</param>
     public void SetElectionTimeout(int ticks)
     {
         Invariant.Holds(ticks >= 1, $"election timeout of {ticks}");
         _electionTimeout = ticks;
     }
 
-    /// <summary>Campaigns after one heartbeat's time, unless somebody leads by then: the first election of a group need not wait for a timeout.</summary>
+    /// <summary>
+    /// Shortens the election timeout to one heartbeat interval from now, so that a new group elects its first leader
+    /// quickly.
+    /// </summary>
     public void CampaignSoon() => _electionTimeout = (int)Math.Min(_electionTimeout, _electionElapsed + _options.HeartbeatTicks);
 
-    /// <summary>A follower forgets its leader within the term, so that it grants pre-votes.</summary>
+    /// <summary>Makes a follower forget its leader without changing the term, so that it grants pre-votes.</summary>
     public void ForgetLeader()
     {
         if (_role == Role.Follower) { _leader = ReplicaId.None; }
     }
 
     /// <summary>
-    /// The connection to the leader broke, which a crashed process shows at once: forget it, and campaign within three heartbeats
-    /// instead of a whole election timeout. A leader that others still hear is safe: they refuse the pre-vote.
+    /// Reports that the connection to the leader broke, which happens immediately when its process crashes. The
+    /// follower forgets the leader and campaigns within three heartbeat intervals instead of a full election timeout.
+    /// This does not disrupt a healthy leader, because replicas that still hear from it do not grant the pre-vote.
     /// </summary>
     public void LeaderUnreachable()
     {
@@ -239,13 +263,16 @@ public sealed partial class RaftCore
         _electionTimeout = (int)Math.Min(_electionTimeout, _electionElapsed + 1 + _random.Below(3 * _options.HeartbeatTicks));
     }
 
-    /// <summary>Answers a message of an older term where silence would leave its sender stuck (Raft paper, 5.1).</summary>
+    /// <summary>
+    /// Responds to a message from an earlier term if its sender needs the current term to make progress (Raft paper,
+    /// 5.1).
+    /// </summary>
     private void AnswerStale(RaftMessage message)
     {
         switch (message)
         {
-            // A leader of the past: our term makes it step down. It matters with PreVote and CheckQuorum, where no
-            // disturbing campaign of ours would tell it.
+            // The current term makes a stale leader step down. With PreVote and CheckQuorum, no vote request from this
+            // replica would tell it that term.
             case AppendEntries or Heartbeat or InstallSnapshot:
                 Probes.StaleLeader.Hit();
                 SendAfterPersist(new AppendEntriesReply(HeaderTo(message.From), false, LogIndex.Zero, LogPosition.Zero));
@@ -257,7 +284,7 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>A message only the leader of our term can have sent: follow it.</summary>
+    /// <summary>Follows the sender of a message that only the leader of the current term can send.</summary>
     private void AcknowledgeLeader(RaftMessage message)
     {
         // Election safety (Raft paper, figure 3): at most one leader per term.
@@ -276,7 +303,7 @@ public sealed partial class RaftCore
         _leader = leader;
     }
 
-    /// <summary>Forgets what belongs to one term and one role.</summary>
+    /// <summary>Enters a term, which may be the current one, and clears all state that belongs to a role.</summary>
     private void Reset(Term term)
     {
         Invariant.Holds(term >= _term, $"term moves back from {_term} to {term}");

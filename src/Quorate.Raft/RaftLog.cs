@@ -5,20 +5,23 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// A replica's log, whole in memory from the compacted prefix on. It knows three borders besides its two ends: what was handed
-/// to the host to persist, what the host has persisted, and (in <see cref="PersistQueue"/>) which Ready will move that.
+/// A replica's log. All entries after the compacted prefix are in memory. The log also tracks which entries were handed
+/// to the host to persist (<see cref="Saved"/>) and which are on disk (<see cref="Durable"/>).
 /// </summary>
-/// <remarks>A ring, so that dropping the prefix moves nothing. Terms are read from the entries: no separate term cache is needed.</remarks>
+/// <remarks>
+/// The entries are in a ring buffer, so compaction copies nothing. Invariants: indexes are consecutive, and terms never
+/// decrease along the log.
+/// </remarks>
 internal sealed class RaftLog
 {
-    private const int LeastEntries = 16; // For which there is room.
+    private const int LeastEntries = 16; // The initial capacity of the ring.
 
-    private LogEntry[] _ring = new LogEntry[LeastEntries];
-    private int _head;
+    private LogEntry[] _ring = new LogEntry[LeastEntries]; // Its length is always a power of two.
+    private int _head; // The slot of the entry at FirstIndex.
     private int _count;
-    private ImmutableArray<LogEntry> _lastSlice = [];
+    private ImmutableArray<LogEntry> _lastSlice = []; // The last result of Slice. Cleared when entries are removed.
 
-    /// <summary>Starts with what the disk holds: entries right after a snapshot.</summary>
+    /// <summary>Creates the log from the durable entries that follow a snapshot.</summary>
     public RaftLog(LogPosition compacted, ImmutableArray<LogEntry> entries)
     {
         Compacted = compacted;
@@ -27,28 +30,35 @@ internal sealed class RaftLog
         Durable = LastIndex;
     }
 
-    /// <summary>The last entry that is gone, or zero. Its term is still known.</summary>
+    /// <summary>The index and term of the last compacted entry, or zero. The index never decreases.</summary>
     public LogPosition Compacted { get; private set; }
 
-    /// <summary>The first entry held; one past <see cref="LastIndex"/> if none is.</summary>
+    /// <summary>The index of the first entry, or <see cref="LastIndex"/> + 1 if the log is empty.</summary>
     public LogIndex FirstIndex => Compacted.Index.Next;
 
-    /// <summary>The last entry.</summary>
+    /// <summary>The index of the last entry, or the compacted index if the log is empty.</summary>
     public LogIndex LastIndex => Compacted.Index + _count;
 
-    /// <summary>The last entry, with its term.</summary>
+    /// <summary>The index and term at <see cref="LastIndex"/>.</summary>
     public LogPosition Last => _count == 0 ? Compacted : At(LastIndex).Position;
 
-    /// <summary>Entries up to here were given to the host to persist.</summary>
+    /// <summary>
+    /// The last index handed to the host to persist. Invariant: Compacted.Index &lt;= Saved &lt;= LastIndex.
+    /// </summary>
     public LogIndex Saved { get; private set; }
 
-    /// <summary>Entries up to here are on disk, and not replaced since. 0 while a received snapshot is not.</summary>
+    /// <summary>
+    /// The last index up to which the disk matches this log, or 0 while a received snapshot is not yet durable.
+    /// Invariant: Durable &lt;= Saved.
+    /// </summary>
     public LogIndex Durable { get; private set; }
 
-    /// <summary>Bytes of payload held.</summary>
+    /// <summary>The total payload size of the entries.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>The term of an entry; null if it is compacted or not there yet.</summary>
+    /// <summary>
+    /// Returns the term at an index, or null if the index is before <see cref="Compacted"/> or after the last entry.
+    /// </summary>
     public Term? TermAt(LogIndex index)
     {
         if (index == Compacted.Index) { return Compacted.Term; }
@@ -56,17 +66,17 @@ internal sealed class RaftLog
         return At(index).Term;
     }
 
-    /// <summary>The entry; it must be held.</summary>
+    /// <summary>Returns the entry at an index, which must be in the log.</summary>
     public ref readonly LogEntry At(LogIndex index)
     {
         Invariant.Holds(index > Compacted.Index && index <= LastIndex, $"{index} is not in ({Compacted.Index}, {LastIndex}]");
         return ref _ring[Slot(index)];
     }
 
-    /// <summary>True if this log holds that very entry.</summary>
+    /// <summary>True if the log has this term at this index.</summary>
     public bool Matches(LogPosition position) => TermAt(position.Index) == position.Term;
 
-    /// <summary>Adds one entry at the end.</summary>
+    /// <summary>Appends an entry, which must directly follow the last one.</summary>
     public void Append(in LogEntry entry)
     {
         Invariant.Holds(entry.Index == LastIndex.Next, $"entry {entry.Index} comes after {LastIndex}");
@@ -77,7 +87,7 @@ internal sealed class RaftLog
         Bytes += entry.Payload.Length;
     }
 
-    /// <summary>Drops all entries after one.</summary>
+    /// <summary>Drops all entries after <paramref name="index"/>.</summary>
     public void TruncateAfter(LogIndex index)
     {
         Invariant.Holds(index >= Compacted.Index, $"truncating to {index}, compacted up to {Compacted.Index}");
@@ -94,7 +104,7 @@ internal sealed class RaftLog
         _lastSlice = [];
     }
 
-    /// <summary>Drops all entries up to and including one.</summary>
+    /// <summary>Drops all entries up to and including <paramref name="index"/>.</summary>
     public void Compact(LogIndex index)
     {
         if (index <= Compacted.Index) { return; }
@@ -113,7 +123,7 @@ internal sealed class RaftLog
         if (_count == 0 && _ring.Length > LeastEntries) { (_ring, _head) = (new LogEntry[LeastEntries], 0); }
     }
 
-    /// <summary>Replaces everything by a received snapshot, which the host must still make durable.</summary>
+    /// <summary>Replaces the whole log with a received snapshot, which the host must still make durable.</summary>
     public void Restore(LogPosition snapshot)
     {
         _ring = new LogEntry[LeastEntries];
@@ -126,7 +136,9 @@ internal sealed class RaftLog
         Durable = LogIndex.Zero;
     }
 
-    /// <summary>Replaces what is in the list by all entries not yet given to the host; from now on they are.</summary>
+    /// <summary>
+    /// Fills the list with the entries after <see cref="Saved"/>, and marks them as handed to the host.
+    /// </summary>
     public void TakeUnsaved(List<LogEntry> unsaved)
     {
         unsaved.Clear();
@@ -134,14 +146,14 @@ internal sealed class RaftLog
         Saved = LastIndex;
     }
 
-    /// <summary>The disk holds the current entries up to here.</summary>
+    /// <summary>Records that the entries up to <paramref name="index"/> are durable.</summary>
     public void PersistedTo(LogIndex index)
     {
         Invariant.Holds(index <= Saved, $"persisted up to {index}, given to disk up to {Saved}");
         Durable = LogIndex.Max(Durable, index);
     }
 
-    /// <summary>Bytes of payload after one index, up to another.</summary>
+    /// <summary>Returns the total payload size of the entries in (after, upTo].</summary>
     public long BytesBetween(LogIndex after, LogIndex upTo)
     {
         long bytes = 0;
@@ -153,11 +165,14 @@ internal sealed class RaftLog
         return bytes;
     }
 
-    /// <summary>The last of the entries from one index to another that fit; the first one always does.</summary>
-    /// <param name="from">First wanted; at most one past <paramref name="to"/>.</param>
-    /// <param name="to">Last wanted.</param>
-    /// <param name="maxBytes">Most bytes of payload.</param>
-    /// <param name="bytes">Bytes of payload up to there.</param>
+    /// <summary>
+    /// Returns the last index of the longest prefix of [from, to] that fits a size limit. The first entry is included
+    /// even if it exceeds the limit.
+    /// </summary>
+    /// <param name="from">The first index, at most <paramref name="to"/> + 1.</param>
+    /// <param name="to">The last index to consider.</param>
+    /// <param name="maxBytes">The limit on the total payload size.</param>
+    /// <param name="bytes">The total payload size of the prefix.</param>
     public LogIndex LastWithin(LogIndex from, LogIndex to, long maxBytes, out long bytes)
     {
         bytes = 0;
@@ -172,15 +187,16 @@ internal sealed class RaftLog
         return next.Previous;
     }
 
-    /// <summary>Adds the entries from one index to another to a list.</summary>
+    /// <summary>Appends the entries in [from, to] to a list.</summary>
     public void CopyTo(List<LogEntry> list, LogIndex from, LogIndex to)
     {
         for (LogIndex index = from; index <= to; index = index.Next) { list.Add(At(index)); }
     }
 
     /// <summary>
-    /// The largest index at most <paramref name="index"/> whose term is at most <paramref name="term"/>: where the logs may
-    /// agree, given that the other one has that term there (Raft paper, end of 5.3). The term is zero if it is compacted.
+    /// Returns the last position with an index of at most <paramref name="index"/> and a term of at most
+    /// <paramref name="term"/>. If another log has that term at that index, the two logs cannot match after the result
+    /// (Raft paper, end of 5.3). The search stops at the compacted index. Before that index, the returned term is zero.
     /// </summary>
     public LogPosition LastAtMost(LogIndex index, Term term)
     {
@@ -189,13 +205,13 @@ internal sealed class RaftLog
         return new LogPosition(index, TermAt(index) ?? Term.Zero);
     }
 
-    /// <summary>The entries from one index to another, to be kept.</summary>
+    /// <summary>Returns an immutable copy of the entries in [from, to].</summary>
     public ImmutableArray<LogEntry> Slice(LogIndex from, LogIndex to)
     {
         if (to < from) { return []; }
         int count = (int)(to - from) + 1;
 
-        // Followers at the same place get the same array.
+        // Followers that need the same range share one array.
         if (_lastSlice.Length == count && _lastSlice[0].Index == from) { return _lastSlice; }
         var entries = new LogEntry[count];
         int start = Slot(from);

@@ -3,53 +3,59 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>What a replica starts from: what its disk holds.</summary>
+/// <summary>The durable state from which a replica starts.</summary>
 /// <remarks>
-/// The first membership is in no log entry: the founders of a group are told (<see cref="Founding"/>). A replica that joins
-/// later must not be: it starts from <see cref="Joining"/>, and gets the membership with a snapshot.
+/// No log entry contains the initial membership. The founding replicas of a group receive it through
+/// <see cref="Founding"/>. A replica that joins later must start from <see cref="Joining"/>, and receives the
+/// membership in a snapshot.
 /// </remarks>
-/// <param name="HardState">Last durable hard state; default for a new replica.</param>
-/// <param name="Snapshot">Where the state machine's durable state stands; position zero for none. The membership is as of there.</param>
-/// <param name="Entries">
-/// The durable entries right after the snapshot, without gaps, and of the same log: if the disk still holds the snapshot's last
-/// entry, its term is the snapshot's.
+/// <param name="HardState">The last durable hard state, or the default for a new replica.</param>
+/// <param name="Snapshot">
+/// The position and membership of the state machine's durable state. The position is zero if there is none.
 /// </param>
-/// <param name="Applied">Last entry that need not be given out as committed again; at least the snapshot's index.</param>
+/// <param name="Entries">
+/// The durable entries that directly follow the snapshot, without gaps. They must continue the snapshot's log: if the
+/// disk still has an entry at the snapshot's index, it must have the snapshot's term.
+/// </param>
+/// <param name="Applied">
+/// The last index that is already applied, and is not returned in <see cref="Ready.Committed"/> again. At least the
+/// snapshot's index.
+/// </param>
 public sealed record RaftState(HardState HardState, SnapshotMeta Snapshot, ImmutableArray<LogEntry> Entries, LogIndex Applied)
 {
     /// <summary>
-    /// A number that names this run of a replica that has run before: it asks the others what it has promised before it promises
-    /// more (RaftCore.Recall.cs). 0 for one that is new, so that it cannot have promised anything.
+    /// The incarnation id, which is unique to this start of the replica. A nonzero id starts a recall (Recall.md). It
+    /// is 0 for a new replica, which cannot have voted or acknowledged entries.
     /// </summary>
     public ulong Life { get; init; }
 
     /// <summary>
-    /// Where the log ended that this replica had to give up with its damaged files; zero if it gave up none. Its promises outlive its
-    /// log: nobody whose log ends before this gets its vote, however long that lasts.
+    /// The last position of a log that this replica discarded because its files were corrupt, or zero. The replica
+    /// never votes for a candidate whose log ends before this position (Sparing.md).
     /// </summary>
     public LogPosition Promised { get; init; }
 
-    /// <summary>A replica that knows nothing yet: some leader will send it a snapshot.</summary>
+    /// <summary>The state of a replica that joins an existing group and waits for a snapshot.</summary>
     public static readonly RaftState Joining = new(default, new SnapshotMeta(LogPosition.Zero, Membership.Empty), [], default);
 
-    /// <summary>A founder of a new group.</summary>
-    /// <param name="membership">The same at all founders.</param>
+    /// <summary>Returns the state of a founding replica of a new group.</summary>
+    /// <param name="membership">The initial membership, which must be the same on all founding replicas.</param>
     public static RaftState Founding(Membership membership) => new(default, new SnapshotMeta(LogPosition.Zero, membership), [], default);
 }
 
-/// <summary>What a replica can tell about itself.</summary>
-/// <param name="Id">The replica.</param>
-/// <param name="Role">What it does.</param>
-/// <param name="Term">Its term.</param>
-/// <param name="Vote">Whom it voted for in its term, or none.</param>
-/// <param name="Leader">Whom it takes for the leader, or none.</param>
-/// <param name="Commit">Highest index known to be committed.</param>
-/// <param name="Applied">Highest index applied.</param>
-/// <param name="FirstIndex">First index the log still holds; one past the last if it holds none.</param>
-/// <param name="LastIndex">Last index of the log.</param>
-/// <param name="Membership">As of the last applied membership entry.</param>
-/// <param name="Transferee">On a leader: to whom it hands over, or none.</param>
-/// <param name="Followers">On a leader: everybody else in the group, sorted. Empty on others.</param>
+/// <summary>A copy of a replica's Raft state.</summary>
+/// <param name="Id">The replica's id.</param>
+/// <param name="Role">The current role.</param>
+/// <param name="Term">The current term.</param>
+/// <param name="Vote">The candidate that the replica voted for in this term, or none.</param>
+/// <param name="Leader">The known leader, or none.</param>
+/// <param name="Commit">The highest index known to be committed.</param>
+/// <param name="Applied">The highest applied index.</param>
+/// <param name="FirstIndex">The first index in the log, or the last index plus one if the log is empty.</param>
+/// <param name="LastIndex">The last index in the log.</param>
+/// <param name="Membership">The membership as of the applied index.</param>
+/// <param name="Transferee">On the leader, the target of the leadership transfer in progress, or none.</param>
+/// <param name="Followers">On the leader, all other members, sorted by id. Empty on other replicas.</param>
 public sealed record RaftStatus(
     ReplicaId Id, Role Role, Term Term, ReplicaId Vote, ReplicaId Leader, LogIndex Commit, LogIndex Applied,
     LogIndex FirstIndex, LogIndex LastIndex, Membership Membership, ReplicaId Transferee, ImmutableArray<FollowerProgress> Followers);
@@ -57,23 +63,23 @@ public sealed record RaftStatus(
 /// <summary>How a leader sends its log to one follower.</summary>
 public enum ProgressState
 {
-    /// <summary>The leader looks for the last entry they share: one message at a time.</summary>
+    /// <summary>The leader searches for the last matching entry, one message at a time.</summary>
     Probe,
 
-    /// <summary>The leader streams, up to the in-flight limits.</summary>
+    /// <summary>The leader streams entries, up to the in-flight limits.</summary>
     Replicate,
 
-    /// <summary>A snapshot is on its way; no entries are sent.</summary>
+    /// <summary>A snapshot transfer is in progress, and the leader sends no entries.</summary>
     Snapshot,
 }
 
-/// <summary>What a leader knows of one other replica.</summary>
-/// <param name="Id">The other replica.</param>
-/// <param name="Match">Last index it is known to hold durably.</param>
-/// <param name="Next">First index the next message will carry.</param>
-/// <param name="State">How entries are sent.</param>
-/// <param name="InflightMessages">AppendEntries with entries sent and not answered.</param>
-/// <param name="Paused">True if no entries may be sent now: in-flight limit, unanswered probe, or snapshot.</param>
-/// <param name="InflightBytes">Their bytes.</param>
+/// <summary>The leader's replication state for one follower or learner.</summary>
+/// <param name="Id">The follower's id.</param>
+/// <param name="Match">The last index that the follower is known to store durably.</param>
+/// <param name="Next">The index of the next entry to send.</param>
+/// <param name="State">The flow control state.</param>
+/// <param name="InflightMessages">The number of unacknowledged AppendEntries that carry entries.</param>
+/// <param name="Paused">True if a full window, an unanswered probe or a snapshot blocks further entries.</param>
+/// <param name="InflightBytes">The total payload size of the unacknowledged messages.</param>
 public readonly record struct FollowerProgress(
     ReplicaId Id, LogIndex Match, LogIndex Next, ProgressState State, int InflightMessages, bool Paused, long InflightBytes);

@@ -3,50 +3,57 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>A read that waits at the leader.</summary>
-/// <param name="From">Who asked: a follower, or the leader's own host.</param>
-/// <param name="Context">Comes back with the answer.</param>
+/// <summary>A ReadIndex request that waits on the leader.</summary>
+/// <param name="From">The requesting replica: a follower or the leader itself.</param>
+/// <param name="Context">The id that the result returns.</param>
 internal readonly record struct WaitingRead(ReplicaId From, ulong Context);
 
-/// <summary>Reads that wait for the same round of heartbeats.</summary>
-/// <param name="Number">Goes out in <see cref="Heartbeat.ReadRound"/>.</param>
+/// <summary>A batch of reads that one round of heartbeats confirms.</summary>
+/// <param name="Number">The number sent in <see cref="Heartbeat.ReadRound"/>.</param>
 /// <param name="Index">The commit index when the round started.</param>
-/// <param name="Count">How many reads; all came before the round was sent.</param>
+/// <param name="Count">The number of reads. All of them arrived before the round started.</param>
 internal readonly record struct ReadRound(ulong Number, LogIndex Index, int Count);
 
-/// <summary>Books of reads: waiting for a round, waiting for a round's confirmation, answered, refused.</summary>
+/// <summary>
+/// Tracks ReadIndex requests. A read first waits for a round to start, then for a quorum to confirm that round. Its
+/// result is queued for the host.
+/// </summary>
 internal sealed class ReadRounds
 {
     private readonly Queue<ReadRound> _open = [];
-    private readonly Queue<WaitingRead> _reads = []; // Those of the open rounds, then those that wait for the next one.
+    private readonly Queue<WaitingRead> _reads = []; // The reads of the open rounds, then those waiting for a round.
     private List<ReadState> _answered = [];
     private List<ReadState> _takenAnswered = [];
     private List<ulong> _refused = [];
     private List<ulong> _takenRefused = [];
-    private int _inRounds;
+    private int _inRounds; // The number of reads in the open rounds. Invariant: 0 <= _inRounds <= _reads.Count.
 
-    /// <summary>Number of the newest round; never used twice, so a late confirmation cannot count for another round.</summary>
+    /// <summary>
+    /// The number of the newest round. It only increases, so a late confirmation cannot count for a newer round.
+    /// </summary>
     public ulong LastRound { get; private set; }
 
-    /// <summary>Newest round that waits for confirmation; 0 if none. Repeated in every heartbeat, for some get lost.</summary>
+    /// <summary>
+    /// The newest unconfirmed round, or 0. Every heartbeat repeats it, because heartbeats can be lost.
+    /// </summary>
     public ulong OpenRound => _open.Count == 0 ? 0 : LastRound;
 
     /// <summary>True if reads wait for a round to start.</summary>
     public bool HasWaiting => _reads.Count > _inRounds;
 
-    /// <summary>True if there is something for the host.</summary>
+    /// <summary>True if results are queued for the host.</summary>
     public bool HasOutput => _answered.Count + _refused.Count > 0;
 
-    /// <summary>A read joins the next round.</summary>
+    /// <summary>Queues a read for the next round.</summary>
     public void Wait(WaitingRead read) => _reads.Enqueue(read);
 
-    /// <summary>A read of our own host has its index.</summary>
+    /// <summary>Queues the result of a local read for the host.</summary>
     public void Answered(ReadState read) => _answered.Add(read);
 
-    /// <summary>A read of our own host gets no answer.</summary>
+    /// <summary>Queues a local read as dropped.</summary>
     public void Refuse(ulong context) => _refused.Add(context);
 
-    /// <summary>A round starts for all that wait.</summary>
+    /// <summary>Starts a round for all waiting reads.</summary>
     public void StartRound(LogIndex commit)
     {
         LastRound++;
@@ -54,21 +61,27 @@ internal sealed class ReadRounds
         _inRounds = _reads.Count;
     }
 
-    /// <summary>Takes out the oldest open round, if it or a later one is confirmed: later heartbeats confirm more. Then its reads are taken.</summary>
+    /// <summary>
+    /// Removes the oldest open round if its number is at most <paramref name="confirmed"/>. Confirming a round also
+    /// confirms all earlier ones. The caller must then call <see cref="TakeConfirmed"/> once for each of its reads.
+    /// </summary>
     public bool TryConfirm(ulong confirmed, out ReadRound round)
     {
         round = default;
         return _open.TryPeek(out ReadRound oldest) && oldest.Number <= confirmed && _open.TryDequeue(out round);
     }
 
-    /// <summary>Takes the next read of the round that was confirmed.</summary>
+    /// <summary>Removes the next read of the confirmed round.</summary>
     public WaitingRead TakeConfirmed()
     {
         _inRounds--;
         return _reads.Dequeue();
     }
 
-    /// <summary>Leadership is lost: our own reads are refused; followers ask again when they hear nothing.</summary>
+    /// <summary>
+    /// Drops all pending reads when leadership ends. Local reads are reported as dropped, and followers retry theirs
+    /// after a timeout.
+    /// </summary>
     public void Drop(ReplicaId self)
     {
         foreach (WaitingRead read in _reads)
@@ -81,7 +94,7 @@ internal sealed class ReadRounds
         _inRounds = 0;
     }
 
-    /// <summary>Takes what is for the host; valid until the next call.</summary>
+    /// <summary>Takes the results for the host. The spans are valid until the next call.</summary>
     public void TakeOutput(out ReadOnlySpan<ReadState> answered, out ReadOnlySpan<ulong> refused)
     {
         RaftCore.Turn(ref _answered, ref _takenAnswered);

@@ -3,83 +3,106 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>What a replica does in its group.</summary>
+/// <summary>A replica's role in its group.</summary>
 public enum Role
 {
-    /// <summary>Follows a leader, or waits for one. Learners are followers too.</summary>
+    /// <summary>Follows a leader or waits for one. Learners have this role too.</summary>
     Follower,
 
-    /// <summary>Asks whether it would win an election.</summary>
+    /// <summary>Runs a pre-vote, to learn whether it could win an election (thesis, 9.6).</summary>
     PreCandidate,
 
-    /// <summary>Asks for votes.</summary>
+    /// <summary>Requests votes.</summary>
     Candidate,
 
-    /// <summary>Leads its term.</summary>
+    /// <summary>Has won the election of the current term.</summary>
     Leader,
 }
 
 /// <summary>A read that may be served once <paramref name="Index"/> is applied.</summary>
-/// <param name="Context">As given to <see cref="RaftCore.ReadIndex"/>.</param>
-/// <param name="Index">Everything acknowledged before the read started is at or below it.</param>
+/// <param name="Context">The id passed to <see cref="RaftCore.ReadIndex"/>.</param>
+/// <param name="Index">An upper bound on the index of every write acknowledged before the read began.</param>
 public readonly record struct ReadState(ulong Context, LogIndex Index);
 
-/// <summary>Everything a replica wants done, taken at once by the host's loop. Its spans are valid until the next one is taken.</summary>
+/// <summary>
+/// A batch of work that a replica hands to its host. The spans are valid until the next Ready is taken or this one is
+/// released.
+/// </summary>
 /// <remarks>
-/// The host may overlap the parts of successive Readys, in this order and with these bounds: <see cref="Messages"/> may go out at
-/// once; <see cref="HardState"/>, <see cref="Entries"/> and <see cref="Snapshot"/> go to the log in the order of the Readys;
-/// <see cref="MessagesAfterPersist"/> go out only when this Ready and all before it are durable, and then
-/// <see cref="RaftCore.Persisted"/> is called with <see cref="PersistToken"/>; <see cref="Committed"/> is applied in order,
-/// whether or not it is durable here (a majority has it), then <see cref="RaftCore.Applied"/> is called.
-/// Within one Ready: first <see cref="Snapshot"/>, then <see cref="HardState"/>, then <see cref="Entries"/>, then
-/// <see cref="Committed"/>. After a crash the disk may lack the end of that order, but never hold a later part without an
-/// earlier one: the commit index protects against outdated memberships only if it is there when the entries are.
+/// The host may overlap successive Readys, under these rules. It may send <see cref="Messages"/> immediately. It writes
+/// <see cref="Snapshot"/>, <see cref="HardState"/> and <see cref="Entries"/> in the order of the Readys. Once this
+/// Ready and all earlier ones are durable, it sends <see cref="MessagesAfterPersist"/> and calls
+/// <see cref="RaftCore.Persisted"/> with <see cref="PersistToken"/>. It applies <see cref="Committed"/> in order, and
+/// then calls <see cref="RaftCore.Applied"/>. Those entries need not be durable locally, because a quorum stores them.
+///
+/// Within one Ready, the order is <see cref="Snapshot"/>, <see cref="HardState"/>, <see cref="Entries"/>,
+/// <see cref="Committed"/>. A crash may lose a suffix of that order, but the disk must never hold a later part without
+/// an earlier one. The commit index protects against outdated memberships only if it is durable whenever the entries
+/// are.
 /// </remarks>
 public readonly ref struct Ready
 {
-    /// <summary>To be made durable, or null if unchanged. A new commit index alone waits for the next entries.</summary>
+    /// <summary>
+    /// The hard state to persist, or null if none is due. A new commit index alone usually waits for the next entries.
+    /// </summary>
     public HardState? HardState { get; init; }
 
-    /// <summary>To be appended durably. If the first index is not beyond the end of the log on disk, the old suffix from it on is replaced.</summary>
+    /// <summary>
+    /// The entries to persist. If the log on disk already has the first index, they replace its suffix from that index
+    /// on.
+    /// </summary>
     public ReadOnlySpan<LogEntry> Entries { get; init; }
 
-    /// <summary>The received snapshot replaces log and state; the files are on disk already. Null if none.</summary>
+    /// <summary>
+    /// A received snapshot that replaces the log and the state machine's state, or null. Its files are already on disk.
+    /// </summary>
     public SnapshotMeta? Snapshot { get; init; }
 
-    /// <summary>Rises with each Ready that has something to persist or messages to hold back; 0 if there is nothing of the kind.</summary>
+    /// <summary>
+    /// The token to pass to <see cref="RaftCore.Persisted"/>. Tokens increase. It is 0 if this Ready has nothing to
+    /// persist and no messages that wait for a write.
+    /// </summary>
     public ulong PersistToken { get; init; }
 
-    /// <summary>To be sent now.</summary>
+    /// <summary>The messages to send immediately.</summary>
     public ReadOnlySpan<RaftMessage> Messages { get; init; }
 
-    /// <summary>To be sent after persistence.</summary>
+    /// <summary>The messages to send once this Ready and all earlier ones are durable.</summary>
     public ImmutableArray<RaftMessage> MessagesAfterPersist { get; init; }
 
-    /// <summary>Next entries to apply, without gaps.</summary>
+    /// <summary>The next entries to apply, without gaps.</summary>
     public ReadOnlySpan<LogEntry> Committed { get; init; }
 
-    /// <summary>Reads whose index is known.</summary>
+    /// <summary>The reads whose read index is now known.</summary>
     public ReadOnlySpan<ReadState> Reads { get; init; }
 
-    /// <summary>Contexts of reads that will get no answer (leader lost or unknown); the host asks again.</summary>
+    /// <summary>
+    /// The contexts of reads that were dropped because the leader changed or is unknown. The host retries them.
+    /// </summary>
     public ReadOnlySpan<ulong> DroppedReads { get; init; }
 }
 
-/// <summary>What became of a proposal at this replica.</summary>
+/// <summary>
+/// The immediate result of a proposal. Every value but <see cref="Appended"/> is a rejection without any effect.
+/// </summary>
 public enum ProposeOutcome
 {
-    /// <summary>Appended to the leader's log. It may still be lost if leadership is.</summary>
+    /// <summary>
+    /// The entry is in the leader's log. It may still be lost if the leader changes before it commits.
+    /// </summary>
     Appended,
 
-    /// <summary>This replica does not lead. Nothing happened.</summary>
+    /// <summary>This replica is not the leader.</summary>
     NotLeader,
 
-    /// <summary>The leader is handing over leadership. Nothing happened.</summary>
+    /// <summary>A leadership transfer or a forced membership change is in progress.</summary>
     Transferring,
 
-    /// <summary>Too many bytes wait for commitment. Nothing happened.</summary>
+    /// <summary>The entry would exceed <see cref="RaftOptions.MaxUncommittedBytes"/>.</summary>
     TooMuchUncommitted,
 
-    /// <summary>Another membership change is not applied yet, or this one does not fit the current membership. Nothing happened.</summary>
+    /// <summary>
+    /// The change is invalid, another change is pending, or the leader has not yet committed an entry in its term.
+    /// </summary>
     MembershipRefused,
 }

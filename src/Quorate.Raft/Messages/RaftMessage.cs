@@ -3,66 +3,82 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>Who says it, to whom, and in which term.</summary>
-/// <param name="Shard">The group.</param>
-/// <param name="From">Sender.</param>
-/// <param name="To">Receiver.</param>
-/// <param name="Term">The sender's term; for a pre-vote, the term it would campaign in.</param>
+/// <summary>The fields that all Raft messages share.</summary>
+/// <param name="Shard">The Raft group.</param>
+/// <param name="From">The sender.</param>
+/// <param name="To">The receiver.</param>
+/// <param name="Term">
+/// The sender's term. A pre-vote request, and a reply that grants it, carry the term of the planned election.
+/// </param>
 public readonly record struct MessageHeader(ShardId Shard, ReplicaId From, ReplicaId To, Term Term);
 
-/// <summary>What replicas of one shard say to each other. Receiving any of them twice, late or out of order is harmless.</summary>
-/// <param name="Header">Shard, sender, receiver, term.</param>
+/// <summary>A message between replicas of one shard. The network may lose, duplicate, delay or reorder it.</summary>
+/// <param name="Header">The shard, sender, receiver and term.</param>
 public abstract record RaftMessage(MessageHeader Header)
 {
-    /// <summary>True if only the leader of <see cref="MessageHeader.Term"/> can have sent it.</summary>
+    /// <summary>True if only the leader of <see cref="MessageHeader.Term"/> sends this type of message.</summary>
     public virtual bool IsFromLeader => false;
 
-    /// <summary>The group.</summary>
+    /// <summary>The Raft group.</summary>
     public ShardId Shard => Header.Shard;
 
-    /// <summary>Sender.</summary>
+    /// <summary>The sender.</summary>
     public ReplicaId From => Header.From;
 
-    /// <summary>Receiver.</summary>
+    /// <summary>The receiver.</summary>
     public ReplicaId To => Header.To;
 
-    /// <summary>The sender's term.</summary>
+    /// <summary>See <see cref="MessageHeader.Term"/>.</summary>
     public Term Term => Header.Term;
 }
 
-/// <summary>Leader to follower: append these entries right after <paramref name="Previous"/>.</summary>
+/// <summary>The leader's request that a follower append entries after <paramref name="Previous"/>.</summary>
 /// <remarks>Raft paper, figure 2, "AppendEntries RPC".</remarks>
-/// <param name="Header">Shard, sender, receiver, and the leader's term.</param>
-/// <param name="Previous">The entry just before the first one sent. The follower refuses unless its own log holds it.</param>
-/// <param name="Entries">Consecutive entries, oldest first. May be empty: a probe, or news of the commit index.</param>
-/// <param name="Commit">The leader's commit index; it may lie beyond the last entry sent here.</param>
+/// <param name="Header">The header, with the leader's term.</param>
+/// <param name="Previous">
+/// The entry that precedes the new ones (prevLogIndex and prevLogTerm). The follower rejects the request unless its log
+/// contains that entry.
+/// </param>
+/// <param name="Entries">
+/// Consecutive entries in log order. Empty if the leader only probes or sends a new commit index.
+/// </param>
+/// <param name="Commit">The leader's commit index, which may be beyond the last entry in this message.</param>
 public sealed record AppendEntries(
     MessageHeader Header, LogPosition Previous, ImmutableArray<LogEntry> Entries, LogIndex Commit) : RaftMessage(Header)
 {
     /// <inheritdoc/>
     public override bool IsFromLeader => true;
 
-    /// <summary>The last index the follower shares with the leader once it has accepted this message.</summary>
+    /// <summary>The index up to which the follower's log matches the leader's once it accepts this message.</summary>
     public LogIndex LastIndex => Previous.Index + Entries.Length;
 }
 
-/// <summary>Follower to leader: the answer to <see cref="AppendEntries"/> or <see cref="InstallSnapshot"/>; sent after persistence.</summary>
-/// <param name="Header">Shard, sender, receiver, and the follower's term.</param>
-/// <param name="Accepted">True if the follower's log now holds the leader's, durably, up to <paramref name="Index"/>.</param>
-/// <param name="Index">Accepted: last index shared. Refused: the <c>Previous.Index</c> that was refused.</param>
-/// <param name="Hint">Refused: a position at or before which the logs may agree, so that the leader skips whole terms.</param>
+/// <summary>
+/// A follower's response to <see cref="AppendEntries"/> or <see cref="InstallSnapshot"/>. It is sent after the
+/// follower's pending writes are durable.
+/// </summary>
+/// <param name="Header">The header, with the follower's term.</param>
+/// <param name="Accepted">
+/// True if the follower's durable log matches the leader's up to <paramref name="Index"/>.
+/// </param>
+/// <param name="Index">If accepted, the last matching index. Otherwise the rejected <c>Previous.Index</c>.</param>
+/// <param name="Hint">
+/// If rejected, the last position at which the logs may match. It lets the leader skip whole terms.
+/// </param>
 public sealed record AppendEntriesReply(MessageHeader Header, bool Accepted, LogIndex Index, LogPosition Hint)
     : RaftMessage(Header);
 
-/// <summary>Leader to all: I am alive. Carries the round of pending reads (Raft thesis, 6.4).</summary>
-/// <param name="Header">Shard, sender, receiver, and the leader's term.</param>
-/// <param name="Commit">min(leader's commit index, what the follower is known to hold).</param>
-/// <param name="ReadRound">Newest round of reads that waits for confirmation; 0 if none.</param>
+/// <summary>
+/// The leader's periodic message to each follower. It also confirms leadership for pending reads (thesis, 6.4).
+/// </summary>
+/// <param name="Header">The header, with the leader's term.</param>
+/// <param name="Commit">The minimum of the leader's commit index and the follower's match index.</param>
+/// <param name="ReadRound">The newest read round that awaits confirmation, or 0.</param>
 public sealed record Heartbeat(MessageHeader Header, LogIndex Commit, ulong ReadRound) : RaftMessage(Header)
 {
     /// <summary>
-    /// A round that nobody opens: nothing is under way, so sleep (RaftCore.Sleep.cs). Who cannot, or does not know it, answers as always,
-    /// and that wakes the leader.
+    /// A reserved round number that tells the follower to sleep (see Sleep.md). A follower that cannot sleep, or whose
+    /// release does not know this number, responds as usual, which wakes the leader.
     /// </summary>
     public const ulong GoodNight = (1UL << 62) - 1;
 
@@ -70,92 +86,103 @@ public sealed record Heartbeat(MessageHeader Header, LogIndex Commit, ulong Read
     public override bool IsFromLeader => true;
 }
 
-/// <summary>Follower to leader: I still follow you.</summary>
-/// <param name="Header">Shard, sender, receiver, term.</param>
-/// <param name="ReadRound">Echo of <see cref="Heartbeat.ReadRound"/>.</param>
+/// <summary>
+/// A follower's response to a <see cref="Heartbeat"/>. A follower also sends it to wake a sleeping leader.
+/// </summary>
+/// <param name="Header">The header, with the follower's term.</param>
+/// <param name="ReadRound">The <see cref="Heartbeat.ReadRound"/> that the follower confirms, or 0.</param>
 public sealed record HeartbeatReply(MessageHeader Header, ulong ReadRound) : RaftMessage(Header);
 
-/// <summary>Candidate to voters (Raft paper, figure 2, "RequestVote RPC"; thesis, 9.6 for the pre-vote).</summary>
-/// <param name="Header">Shard, sender, receiver, and the term of the campaign.</param>
+/// <summary>A candidate's request for a vote (Raft paper, figure 2) or a pre-vote (thesis, 9.6).</summary>
+/// <param name="Header">The header, with the term of the election.</param>
 /// <param name="Last">The last entry of the candidate's log.</param>
-/// <param name="IsPreVote">True: would you vote for me? Nobody's term or vote changes.</param>
-/// <param name="IsTransfer">True: the old leader asked for this campaign, so a living leader is no reason to refuse.</param>
+/// <param name="IsPreVote">True for a pre-vote, which changes no replica's term or vote.</param>
+/// <param name="IsTransfer">
+/// True for a leadership transfer or a forced election. The voter then considers the request even if it has recently
+/// heard from a leader.
+/// </param>
 public sealed record RequestVote(MessageHeader Header, LogPosition Last, bool IsPreVote, bool IsTransfer)
     : RaftMessage(Header);
 
-/// <summary>Voter to candidate; a real vote is sent after it is persisted.</summary>
-/// <param name="Header">Shard, sender, receiver; term of the campaign if granted, else the voter's own.</param>
-/// <param name="IsPreVote">Answers a pre-vote.</param>
-/// <param name="Granted">The vote.</param>
+/// <summary>The response to a <see cref="RequestVote"/>. A real vote is sent only after it is durable.</summary>
+/// <param name="Header">The header, with the term of the election if granted, and otherwise the voter's term.</param>
+/// <param name="IsPreVote">True if this responds to a pre-vote.</param>
+/// <param name="Granted">True if the vote is granted.</param>
 /// <param name="Committed">
-/// The last entry the voter knows to be committed. If the candidate holds it too, it is committed there as well: so a change of
-/// membership becomes known that the candidate's majority depends on, even if all leaders that knew are gone.
+/// The last entry that the voter knows to be committed. A candidate that has this entry commits it too. The candidate
+/// thus learns of a membership change that its quorum depends on, even if no leader is left to announce it.
 /// </param>
 public sealed record RequestVoteReply(MessageHeader Header, bool IsPreVote, bool Granted, LogPosition Committed = default)
     : RaftMessage(Header);
 
 /// <summary>
-/// Leader to follower: your next entries are gone from my log, here comes a snapshot. The bytes travel outside the Raft core;
-/// the host hands this to <see cref="RaftCore.Step"/> once it holds all of them, verified, on disk.
+/// A snapshot from the leader, for a follower that cannot catch up from the log. The host transfers the data, and
+/// passes this message to <see cref="RaftCore.Step"/> once all of it is verified and on disk.
 /// </summary>
-/// <param name="Header">Shard, sender, receiver, and the leader's term.</param>
-/// <param name="Snapshot">What the snapshot contains.</param>
+/// <param name="Header">The header, with the leader's term.</param>
+/// <param name="Snapshot">The position and membership of the snapshot.</param>
 public sealed record InstallSnapshot(MessageHeader Header, SnapshotMeta Snapshot) : RaftMessage(Header)
 {
     /// <inheritdoc/>
     public override bool IsFromLeader => true;
 }
 
-/// <summary>Leader to the follower it hands leadership to: campaign now (Raft thesis, 3.10).</summary>
-/// <param name="Header">Shard, sender, receiver, and the leader's term.</param>
+/// <summary>Tells the target of a leadership transfer to start an election immediately (thesis, 3.10).</summary>
+/// <param name="Header">The header, with the leader's term.</param>
 public sealed record TimeoutNow(MessageHeader Header) : RaftMessage(Header)
 {
-    /// <summary>See <see cref="RaftCore.IsPinned"/>.</summary>
+    /// <summary>True if the new leadership is pinned. See <see cref="RaftCore.IsPinned"/>.</summary>
     public bool Pins { get; init; }
 
     /// <inheritdoc/>
     public override bool IsFromLeader => true;
 }
 
-/// <summary>Follower to leader: please transfer leadership to <paramref name="Transferee"/>.</summary>
-/// <param name="Header">Shard, sender, receiver, term.</param>
-/// <param name="Transferee">Who should lead.</param>
+/// <summary>A follower's request that the leader transfer leadership.</summary>
+/// <param name="Header">The header, with the follower's term.</param>
+/// <param name="Transferee">The replica that should become leader.</param>
 public sealed record TransferRequest(MessageHeader Header, ReplicaId Transferee) : RaftMessage(Header);
 
-/// <summary>Follower to leader: at which index may a read that started now be served? (Raft thesis, 6.4.)</summary>
-/// <param name="Header">Shard, sender, receiver, term.</param>
-/// <param name="Context">Chosen by the follower's host; comes back unchanged.</param>
+/// <summary>A follower's request for the index at which it may serve a linearizable read (thesis, 6.4).</summary>
+/// <param name="Header">The header, with the follower's term.</param>
+/// <param name="Context">An id that the follower's host chooses. The reply returns it.</param>
 public sealed record ReadIndexRequest(MessageHeader Header, ulong Context) : RaftMessage(Header);
 
-/// <summary>Leader to follower: the answer to <see cref="ReadIndexRequest"/>, after a majority confirmed the leader.</summary>
-/// <param name="Header">Shard, sender, receiver, term.</param>
-/// <param name="Context">Echo of the request.</param>
-/// <param name="Index">Serve the read once this index is applied.</param>
+/// <summary>The response to a <see cref="ReadIndexRequest"/>, sent after a quorum has confirmed the leader.</summary>
+/// <param name="Header">The header, with the leader's term.</param>
+/// <param name="Context">The id from the request.</param>
+/// <param name="Index">The index that the follower must apply before it serves the read.</param>
 public sealed record ReadIndexReply(MessageHeader Header, ulong Context, LogIndex Index) : RaftMessage(Header);
 
-/// <summary>A replica that has started, to all voters: what may I have promised that my disk does not show?</summary>
-/// <param name="Header">Shard, sender, receiver; the sender's term, which nobody enters for it.</param>
-/// <param name="Life">Names this run of the sender; comes back unchanged.</param>
+/// <summary>
+/// Asks a voter for its term and last entry. A restarted replica sends it to bound the votes and acknowledgements that
+/// its disk may have lost (Recall.md). A replica with corrupt files sends it before it is rebuilt (Sparing.md).
+/// </summary>
+/// <param name="Header">The header, with the sender's term. The receiver does not adopt that term.</param>
+/// <param name="Life">The sender's incarnation id, or the id of its sparing request. The reply returns it.</param>
 public sealed record Recall(MessageHeader Header, ulong Life) : RaftMessage(Header);
 
-/// <summary>The answer to <see cref="Recall"/>; sent after persistence, so that it outlives its sender's crash.</summary>
-/// <param name="Header">Shard, sender, receiver, and the sender's term.</param>
-/// <param name="Life">Echo of the question.</param>
-/// <param name="Last">The sender's last entry, or the later one below which it elects nobody.</param>
-/// <param name="Applied">The index as of which the membership is.</param>
-/// <param name="Membership">The membership as the sender knows it.</param>
+/// <summary>
+/// The response to a <see cref="Recall"/>. It is sent after the sender's pending writes are durable, so it remains true
+/// if the sender crashes.
+/// </summary>
+/// <param name="Header">The header, with the sender's term.</param>
+/// <param name="Life">The id from the request.</param>
+/// <param name="Last">The sender's last entry, or its vote floor if that is more up to date.</param>
+/// <param name="Applied">The sender's applied index.</param>
+/// <param name="Membership">The membership as of that index.</param>
 public sealed record RecallReply(MessageHeader Header, ulong Life, LogPosition Last, LogIndex Applied, Membership Membership)
     : RaftMessage(Header);
 
 /// <summary>
-/// Follower that does not know yet what it had promised, to the leader: send on from here, but do not count me. It takes the place of
-/// an accepting <see cref="AppendEntriesReply"/>.
+/// Replaces an accepting <see cref="AppendEntriesReply"/> while the follower's recall is in progress. The leader
+/// continues to replicate, but does not count the follower's entries toward a quorum.
 /// </summary>
-/// <param name="Header">Shard, sender, receiver, and the follower's term.</param>
-/// <param name="Index">Its log now holds the leader's, durably, up to here.</param>
+/// <param name="Header">The header, with the follower's term.</param>
+/// <param name="Index">The index up to which the follower's durable log matches the leader's.</param>
 public sealed record HoldsUncounted(MessageHeader Header, LogIndex Index) : RaftMessage(Header);
 
-/// <summary>What a snapshot holds, as far as Raft is concerned.</summary>
-/// <param name="Position">The last entry whose effects it contains.</param>
+/// <summary>The Raft metadata of a snapshot.</summary>
+/// <param name="Position">The last entry that the snapshot includes.</param>
 /// <param name="Membership">The membership as of that entry.</param>
 public sealed record SnapshotMeta(LogPosition Position, Membership Membership);

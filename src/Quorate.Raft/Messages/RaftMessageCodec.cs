@@ -5,15 +5,20 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>Bytes of <see cref="RaftMessage"/> between nodes. Format: DESIGN.md.</summary>
+/// <summary>Encodes and decodes <see cref="RaftMessage"/> for the network. DESIGN.md describes the format.</summary>
 public static class RaftMessageCodec
 {
-    /// <summary>Terms and indexes at or above this are refused: with one step a second they are out of reach, and sums stay in range.</summary>
+    /// <summary>
+    /// The exclusive upper bound of terms and indexes in a message. No real group reaches it, and sums of smaller
+    /// numbers cannot overflow.
+    /// </summary>
     public const ulong MaxNumber = 1UL << 62;
 
-    private const int LeastEntryBytes = 3; // Term, kind, length of the payload.
+    private const int LeastEntryBytes = 3; // One byte each for the term, the kind and the payload length.
 
-    /// <summary>The first byte of a message. The numbers are on the wire; they never change, and new ones are added at the end.</summary>
+    /// <summary>
+    /// The first byte of a message. These values are part of the wire format: never change them, only add new ones.
+    /// </summary>
     private enum Kind : byte
     {
         AppendEntries = 1,
@@ -33,7 +38,7 @@ public static class RaftMessageCodec
         PinningTimeoutNow = 15,
     }
 
-    /// <summary>Writes a message. It says itself where it ends, so several may follow each other.</summary>
+    /// <summary>Encodes a message. The encoding is self-delimiting, so messages can be concatenated.</summary>
     public static void Encode(RaftMessage message, ByteWriter writer)
     {
         switch (message)
@@ -112,8 +117,8 @@ public static class RaftMessageCodec
     }
 
     /// <summary>
-    /// Reads one message; the payloads are copied. False, and never an exception, if the bytes are no message that a replica
-    /// could have sent: unknown kind, truncated, numbers out of range, entries whose terms fall or exceed the sender's.
+    /// Decodes one message and copies its payloads. Never throws: it returns false for an unknown kind, truncated
+    /// input, numbers out of range, and entries whose terms decrease or exceed the sender's term.
     /// </summary>
     public static bool TryDecode(ref ByteReader reader, [NotNullWhen(true)] out RaftMessage? message)
     {
@@ -160,7 +165,7 @@ public static class RaftMessageCodec
         writer.VarUInt(position.Term.Value);
     }
 
-    // All payloads at the end, side by side, so that the receiver copies them at once into one array.
+    // The payloads are contiguous at the end, so that the receiver needs only one copy and one allocation.
     private static void EncodeEntries(ImmutableArray<LogEntry> entries, ByteWriter writer)
     {
         writer.VarUInt((ulong)entries.Length);
@@ -231,7 +236,7 @@ public static class RaftMessageCodec
         ulong number = reader.VarUInt();
         if (number < MaxNumber) { return number; }
 
-        // The reader has no way to be failed from outside, but for an impossible read; that is checked with all others.
+        // An invalid read is the only way to mark the reader as failed. TryDecode checks that flag at the end.
         _ = reader.Raw(-1);
         return 0;
     }
