@@ -17,7 +17,7 @@ public sealed record AccessMark(ulong Sequence, UInt128 Digest, bool IsLocked)
     /// <summary>A hash of each part of the copy, so that the next sender can leave out the unchanged ones.</summary>
     public ImmutableArray<ulong> Parts { get; init; } = [];
 
-    /// <summary>Reads what <see cref="Write"/> wrote.</summary>
+    /// <summary>Decodes the output of <see cref="Write"/>.</summary>
     public static AccessMark Read(ref ByteReader reader)
     {
         var mark = new AccessMark(reader.VarUInt(), new UInt128(reader.U64(), reader.U64()), reader.Bool());

@@ -1,24 +1,25 @@
 namespace Quorate.Core;
 
 /// <summary>
-/// Makes rare but legal behaviour common in simulated runs: a queue that is full, a batch of one, a buffer that is sent late. A site
-/// may only do what could happen anyway. In production there is no such object, so no site ever fires.
+/// Fault injection that makes rare but legal behaviour common in simulations, such as a full queue, a batch of one or a
+/// delayed send. A call site may only do what could happen anyway. Production has no instance of this class, so no site
+/// fires there.
 /// </summary>
 /// <remarks>
-/// Two levels, as in FoundationDB: a quarter of the sites are active in a run, and an active one fires in a quarter of its visits. If
-/// all were always active, each would hide what the others lead to.
+/// As in FoundationDB's BUGGIFY, a quarter of the sites are enabled in each run, and an enabled site fires on a quarter
+/// of its calls. If all sites were always enabled, each would mask the effects of the others.
 /// </remarks>
-/// <param name="run">The run; decides which sites are active. The same for all nodes of a cluster.</param>
-/// <param name="random">Decides when an active site fires.</param>
+/// <param name="run">The seed that selects the enabled sites. It is the same on all nodes of a cluster.</param>
+/// <param name="random">Decides when an enabled site fires.</param>
 public sealed class Buggify(ulong run, Prng random)
 {
     private bool _isOver;
 
-    /// <summary>From now on no site fires: what is lost on purpose must not be mistaken for a system that does not recover.</summary>
+    /// <summary>Disables all sites, so that injected faults are not mistaken for a failure to recover.</summary>
     public void End() => _isOver = true;
 
-    /// <summary>True if the site should misbehave now.</summary>
-    /// <param name="site">Its name; kebab-case.</param>
+    /// <summary>True if the call site should take its rare path now.</summary>
+    /// <param name="site">The name of the site, in kebab-case.</param>
     public bool Fires(string site)
     {
         if (_isOver) { return false; }

@@ -6,32 +6,34 @@ using System.Text;
 
 namespace Quorate.Core;
 
-/// <summary>A growing buffer with the few encodings that all our formats are made of: little-endian, LEB128 varints.</summary>
+/// <summary>
+/// A growable buffer that writes the encodings of all Quorate's formats: little-endian integers and LEB128 varints.
+/// </summary>
 public sealed class ByteWriter : IBufferWriter<byte>
 {
-    // A large write leaves some room, so that a trailer or padding behind it does not double the buffer.
+    // A large write reserves some slack, so that a trailer or padding after it does not double the buffer.
     private const int LargeBytes = 1024 * 1024;
     private const int SlackBytes = 16 * 1024;
 
     private byte[] _buffer;
 
     /// <summary>Creates an empty writer.</summary>
-    /// <param name="capacity">First size of the buffer in bytes; it doubles as needed.</param>
+    /// <param name="capacity">The initial size of the buffer in bytes. It doubles as needed.</param>
     public ByteWriter(int capacity = 256) => _buffer = ByteArrays.Allocate(Math.Max(16, capacity));
 
-    /// <summary>Bytes written.</summary>
+    /// <summary>The number of bytes written.</summary>
     public int Length { get; private set; }
 
-    /// <summary>Bytes that fit before it has to grow.</summary>
+    /// <summary>The size of the buffer.</summary>
     public int Capacity => _buffer.Length;
 
-    /// <summary>What was written. Valid until the next write.</summary>
+    /// <summary>The bytes written. Valid until the next write.</summary>
     public ReadOnlySpan<byte> Written => _buffer.AsSpan(0, Length);
 
-    /// <summary>What was written, as memory. Valid until the next write or <see cref="Clear()"/>.</summary>
+    /// <summary>The bytes written, as memory. Valid until the next write or <see cref="Clear()"/>.</summary>
     public ReadOnlyMemory<byte> WrittenMemory => _buffer.AsMemory(0, Length);
 
-    /// <summary>Gets the size of each larger buffer before it is allocated, and may throw to prevent that.</summary>
+    /// <summary>Called with the new size before the buffer grows. It may throw to prevent the allocation.</summary>
     public Action<int>? BeforeGrowth { get; init; }
 
     /// <summary>Enlarges the buffer to exactly this size.</summary>
@@ -41,10 +43,13 @@ public sealed class ByteWriter : IBufferWriter<byte>
         _buffer = ByteArrays.Grow(_buffer, capacity);
     }
 
-    /// <summary>Forgets what was written and keeps the buffer.</summary>
+    /// <summary>Discards the contents and keeps the buffer.</summary>
     public void Clear() => Length = 0;
 
-    /// <summary>Forgets what was written, and the buffer too if it is large: one large message must not cost its memory for ever.</summary>
+    /// <summary>
+    /// Discards the contents, and releases the buffer if it exceeds the given size. One large message then does not
+    /// hold its memory forever.
+    /// </summary>
     public void Clear(int mostKept)
     {
         if (_buffer.Length > mostKept) { _buffer = new byte[256]; }
@@ -58,7 +63,7 @@ public sealed class ByteWriter : IBufferWriter<byte>
         Length = length;
     }
 
-    /// <summary>Hands the buffer over without a copy and starts with a new one.</summary>
+    /// <summary>Returns the contents without copying them, and allocates a new buffer.</summary>
     public ReadOnlyMemory<byte> Detach()
     {
         ReadOnlyMemory<byte> written = _buffer.AsMemory(0, Length);
@@ -67,10 +72,10 @@ public sealed class ByteWriter : IBufferWriter<byte>
         return written;
     }
 
-    /// <summary>A copy of what was written.</summary>
+    /// <summary>Returns a copy of the contents.</summary>
     public byte[] ToArray() => ByteArrays.Copy(Written);
 
-    /// <summary>Room for <paramref name="count"/> bytes, counted as written; the caller fills all of it.</summary>
+    /// <summary>Appends <paramref name="count"/> uninitialized bytes, which the caller must fill.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Span<byte> Reserve(int count)
     {
@@ -80,25 +85,27 @@ public sealed class ByteWriter : IBufferWriter<byte>
         return span;
     }
 
-    /// <summary>Bytes written earlier, to be filled in now (a length or a checksum in front of what it covers).</summary>
+    /// <summary>
+    /// Returns bytes that are already written, to fill in a length or checksum that precedes its data.
+    /// </summary>
     public Span<byte> Patch(int offset, int count) => _buffer.AsSpan(0, Length).Slice(offset, count);
 
-    /// <summary>One byte.</summary>
+    /// <summary>Writes one byte.</summary>
     public void U8(byte value) => Reserve(1)[0] = value;
 
-    /// <summary>Two bytes, little-endian.</summary>
+    /// <summary>Writes two bytes, little-endian.</summary>
     public void U16(ushort value) => BinaryPrimitives.WriteUInt16LittleEndian(Reserve(2), value);
 
-    /// <summary>Four bytes, little-endian.</summary>
+    /// <summary>Writes four bytes, little-endian.</summary>
     public void U32(uint value) => BinaryPrimitives.WriteUInt32LittleEndian(Reserve(4), value);
 
-    /// <summary>Eight bytes, little-endian.</summary>
+    /// <summary>Writes eight bytes, little-endian.</summary>
     public void U64(ulong value) => BinaryPrimitives.WriteUInt64LittleEndian(Reserve(8), value);
 
-    /// <summary>One byte, 0 or 1.</summary>
+    /// <summary>Writes one byte, 0 or 1.</summary>
     public void Bool(bool value) => U8(value ? (byte)1 : (byte)0);
 
-    /// <summary>LEB128: seven bits a byte, lowest first; 1 to 10 bytes.</summary>
+    /// <summary>Writes a LEB128 varint of 1 to 10 bytes: seven bits per byte, least significant first.</summary>
     public void VarUInt(ulong value)
     {
         if (_buffer.Length - Length < 10) { Grow(10); }
@@ -106,8 +113,8 @@ public sealed class ByteWriter : IBufferWriter<byte>
         else { Length += VarUInt(value, _buffer.AsSpan(Length)); }
     }
 
-    /// <summary>The same, to where there is room for it.</summary>
-    /// <returns>How many bytes it took.</returns>
+    /// <summary>Writes a LEB128 varint to a span, which must be large enough.</summary>
+    /// <returns>The number of bytes written.</returns>
     public static int VarUInt(ulong value, Span<byte> to)
     {
         int length = 0;
@@ -121,17 +128,17 @@ public sealed class ByteWriter : IBufferWriter<byte>
         return length;
     }
 
-    /// <summary>A signed number as a varint, small magnitudes short (zigzag).</summary>
+    /// <summary>Writes a signed varint in zigzag encoding, which keeps small magnitudes short.</summary>
     public void VarInt(long value) => VarUInt(unchecked((ulong)((value << 1) ^ (value >> 63))));
 
-    /// <summary>A varint length, then the bytes.</summary>
+    /// <summary>Writes a varint length, then the bytes.</summary>
     public void Bytes(ReadOnlySpan<byte> value)
     {
         VarUInt((ulong)value.Length);
         Raw(value);
     }
 
-    /// <summary>A varint length, then UTF-8.</summary>
+    /// <summary>Writes a varint length, then the string in UTF-8.</summary>
     public void Text(string value)
     {
         int count = Encoding.UTF8.GetByteCount(value);
@@ -139,14 +146,14 @@ public sealed class ByteWriter : IBufferWriter<byte>
         Encoding.UTF8.GetBytes(value, Reserve(count));
     }
 
-    /// <summary>The number of texts, then each as by <see cref="Text"/>.</summary>
+    /// <summary>Writes a varint count, then each string as <see cref="Text"/> does.</summary>
     public void Texts(ImmutableArray<string> values)
     {
         VarUInt((ulong)values.Length);
         foreach (string value in values) { Text(value); }
     }
 
-    /// <summary>The bytes alone.</summary>
+    /// <summary>Writes the bytes without a length.</summary>
     public void Raw(ReadOnlySpan<byte> value) => value.CopyTo(Reserve(value.Length));
 
     /// <inheritdoc/>
@@ -178,8 +185,9 @@ public sealed class ByteWriter : IBufferWriter<byte>
 }
 
 /// <summary>
-/// Reads what <see cref="ByteWriter"/> wrote. Never throws on content: past the end, or on a malformed number, it sets
-/// <see cref="Failed"/>, and from then on every read gives zero or empty. Check <see cref="Failed"/> once, at the end.
+/// Decodes the output of <see cref="ByteWriter"/>. It never throws on bad input: a read past the end or a malformed
+/// number sets <see cref="Failed"/>, and all later reads return zero or empty. Check <see cref="Failed"/> once, at the
+/// end.
 /// </summary>
 public ref struct ByteReader
 {
@@ -188,19 +196,19 @@ public ref struct ByteReader
     /// <summary>Starts at the first byte.</summary>
     public ByteReader(ReadOnlySpan<byte> bytes) => _bytes = bytes;
 
-    /// <summary>Where the next read starts.</summary>
+    /// <summary>The offset of the next read.</summary>
     public int Offset { get; private set; }
 
-    /// <summary>True once a read went past the end or met a malformed number.</summary>
+    /// <summary>True once a read has passed the end or found a malformed number.</summary>
     public bool Failed { get; private set; }
 
-    /// <summary>Bytes not read yet; 0 after a failure.</summary>
+    /// <summary>The number of unread bytes, or 0 after a failure.</summary>
     public readonly int Remaining => Failed ? 0 : _bytes.Length - Offset;
 
-    /// <summary>True if all was read and nothing failed.</summary>
+    /// <summary>True if all input was read without a failure.</summary>
     public readonly bool AtEnd => !Failed && Offset == _bytes.Length;
 
-    /// <summary>The next <paramref name="count"/> bytes; a view of the input, not a copy.</summary>
+    /// <summary>Reads <paramref name="count"/> bytes, without copying them.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> Raw(int count)
     {
@@ -215,19 +223,19 @@ public ref struct ByteReader
         return span;
     }
 
-    /// <summary>One byte.</summary>
+    /// <summary>Reads one byte.</summary>
     public byte U8() => Raw(1) is { Length: 1 } span ? span[0] : (byte)0;
 
-    /// <summary>Two bytes, little-endian.</summary>
+    /// <summary>Reads two bytes, little-endian.</summary>
     public ushort U16() => Raw(2) is { Length: 2 } span ? BinaryPrimitives.ReadUInt16LittleEndian(span) : (ushort)0;
 
-    /// <summary>Four bytes, little-endian.</summary>
+    /// <summary>Reads four bytes, little-endian.</summary>
     public uint U32() => Raw(4) is { Length: 4 } span ? BinaryPrimitives.ReadUInt32LittleEndian(span) : 0;
 
-    /// <summary>Eight bytes, little-endian.</summary>
+    /// <summary>Reads eight bytes, little-endian.</summary>
     public ulong U64() => Raw(8) is { Length: 8 } span ? BinaryPrimitives.ReadUInt64LittleEndian(span) : 0;
 
-    /// <summary>One byte that must be 0 or 1.</summary>
+    /// <summary>Reads one byte, which must be 0 or 1.</summary>
     public bool Bool()
     {
         byte value = U8();
@@ -235,7 +243,7 @@ public ref struct ByteReader
         return value == 1 && !Failed;
     }
 
-    /// <summary>A LEB128 number of at most 10 bytes.</summary>
+    /// <summary>Reads a LEB128 varint of at most 10 bytes.</summary>
     public ulong VarUInt()
     {
         ulong value = 0;
@@ -251,20 +259,23 @@ public ref struct ByteReader
         return 0;
     }
 
-    /// <summary>A zigzag varint.</summary>
+    /// <summary>Reads a zigzag varint.</summary>
     public long VarInt()
     {
         ulong value = VarUInt();
         return unchecked((long)(value >> 1) ^ -(long)(value & 1));
     }
 
-    /// <summary>A zigzag varint that must fit 32 bits.</summary>
+    /// <summary>Reads a zigzag varint that must fit in 32 bits.</summary>
     public int VarInt32() => (int)VarIntWithin(int.MinValue, int.MaxValue);
 
-    /// <summary>A zigzag varint that must fit 16 bits.</summary>
+    /// <summary>Reads a zigzag varint that must fit in 16 bits.</summary>
     public short VarInt16() => (short)VarIntWithin(short.MinValue, short.MaxValue);
 
-    /// <summary>A varint that must not exceed <paramref name="most"/>: a count or length, checked before anything is allocated.</summary>
+    /// <summary>
+    /// Reads a count or length, and fails if it exceeds <paramref name="most"/>. The caller can thus bound it before
+    /// allocating.
+    /// </summary>
     public int Count(int most)
     {
         ulong value = !Failed && Offset < _bytes.Length && _bytes[Offset] < 0x80 ? _bytes[Offset++] : VarUInt();
@@ -277,10 +288,10 @@ public ref struct ByteReader
         return (int)value;
     }
 
-    /// <summary>A varint length, then the bytes; a view of the input.</summary>
+    /// <summary>Reads a varint length, then that many bytes, without copying them.</summary>
     public ReadOnlySpan<byte> Bytes() => Raw(Count(Remaining));
 
-    /// <summary>A varint length, then UTF-8.</summary>
+    /// <summary>Reads a varint length, then a UTF-8 string.</summary>
     public string Text() => Encoding.UTF8.GetString(Bytes());
 
     private long VarIntWithin(long min, long max)

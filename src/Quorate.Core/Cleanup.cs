@@ -8,8 +8,8 @@ namespace Quorate.Core;
 public delegate byte[] CleanupStep(ReadOnlySpan<byte> position, long clock, IStoreWriter store);
 
 /// <summary>
-/// Frees one sort of expired rows, even if no client writes. Unlike a deadline, it may be late, and the shard sleeps
-/// until it is due. Its properties only tell a leader what to propose, so they may differ between replicas.
+/// Deletes one type of expired rows, even if no client writes. Unlike a deadline, a cleanup may run late, and the shard
+/// sleeps until it is due. Its properties only tell a leader what to propose, so they may differ between replicas.
 /// </summary>
 /// <param name="interval">The minimum number of milliseconds between two passes.</param>
 /// <param name="step">Deletes rows, and calls <see cref="Expect"/> for those that it keeps.</param>
@@ -18,16 +18,18 @@ public sealed class Cleanup(long interval, CleanupStep step)
     /// <summary>The minimum number of milliseconds between two passes.</summary>
     public long Interval => interval;
 
-    /// <summary>When the next row expires by the shard's clock, or earlier; null if none will.</summary>
+    /// <summary>A lower bound on the next expiry time, by the shard's clock. Null if no row will expire.</summary>
     public long? Due { get; private set; }
 
     /// <summary>Where the current pass continues; empty between passes.</summary>
     public ReadOnlyMemory<byte> Position { get; private set; }
 
-    /// <summary>Starts again with a state whose first row expires at this time, or later.</summary>
+    /// <summary>
+    /// Resets the cleanup for a newly opened state, in which no row expires before <paramref name="due"/>.
+    /// </summary>
     public void Open(long? due) => (Due, Position) = (due, default);
 
-    /// <summary>Notes that a row expires at this time.</summary>
+    /// <summary>Records that a row expires at this time.</summary>
     public void Expect(long due) => Due = Math.Min(Due ?? due, due);
 
     /// <summary>Applies a step that a leader has proposed.</summary>

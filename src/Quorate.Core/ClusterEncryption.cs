@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 
 namespace Quorate.Core;
 
-/// <summary>What the placement map knows about encryption at rest.</summary>
-/// <param name="Members">The members that have reported that they encrypt. It is empty once that is required.</param>
-/// <param name="IsRequired">True from the moment at which all members encrypted. It never becomes false again.</param>
+/// <summary>The placement map's record of encryption at rest.</summary>
+/// <param name="Members">The members that have reported that they encrypt. Empty once encryption is required.</param>
+/// <param name="IsRequired">True once all members encrypt. It never becomes false again.</param>
 public sealed record ClusterEncryption(ImmutableSortedSet<NodeId> Members, bool IsRequired)
 {
     /// <summary>The state of a cluster in which no member has reported that it encrypts.</summary>

@@ -1,19 +1,22 @@
 namespace Quorate.Core;
 
 /// <summary>
-/// Counts how often a rare path was taken, so that a simulation can tell which of them its runs never reached. A project names its
-/// probes in one class <c>Probes</c>, as static fields; the simulation finds them there.
+/// Counts how often a rare code path runs, so that the simulator can report the paths that it never reached. Each
+/// project declares its probes as static fields of a class <c>Probes</c>, where the simulator finds them.
 /// </summary>
-/// <remarks>Any thread. Two hits at the same moment may count as one: what matters is whether it is zero. Changes nothing else.</remarks>
-/// <param name="name">"part: what happened", for people.</param>
+/// <remarks>
+/// Any thread may hit a probe. Concurrent hits may count as one, which is harmless because only zero matters. A probe
+/// has no other effect.
+/// </remarks>
+/// <param name="name">A description in the form "component: what happened".</param>
 public sealed class CodeProbe(string name)
 {
-    /// <summary>What was reached.</summary>
+    /// <summary>The description of the code path.</summary>
     public string Name => name;
 
-    /// <summary>Times it was reached in this process, about.</summary>
+    /// <summary>The approximate number of hits in this process.</summary>
     public long Hits { get; private set; }
 
-    /// <summary>It was reached.</summary>
+    /// <summary>Records that the code path ran.</summary>
     public void Hit() => Hits++;
 }

@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 
 namespace Quorate.Core;
 
-/// <summary>A key at which transactions have met a lock or a false condition.</summary>
+/// <summary>A key on which transactions have conflicted with a lock or failed a condition.</summary>
 /// <param name="Hash">The hash of its lock's whole name.</param>
 /// <param name="Name">The first <see cref="Contention.MaxNameBytes"/> bytes of that name.</param>
-/// <param name="IsCut">True if the name is longer.</param>
+/// <param name="IsCut">True if the name was truncated.</param>
 /// <param name="Since">The Unix time of the first conflict, in milliseconds.</param>
 public sealed record ContendedKey(UInt128 Hash, ImmutableArray<byte> Name, bool IsCut, long Since)
 {
@@ -21,27 +21,30 @@ public sealed record ContendedKey(UInt128 Hash, ImmutableArray<byte> Name, bool 
 
 /// <summary>
 /// The keys of a shard that had the latest conflicts, for the console. Each replica keeps its own record in memory, and
-/// no command reads it. It is immutable, so other threads can.
+/// no command reads it. It is immutable, so any thread may read it.
 /// </summary>
 public sealed class Contention
 {
-    /// <summary>The number of keys that it keeps.</summary>
+    /// <summary>The maximum number of keys in the record.</summary>
     public const int MaxKeys = 32;
 
-    /// <summary>Longer names are cut.</summary>
+    /// <summary>The length at which a name is truncated.</summary>
     public const int MaxNameBytes = 512;
 
-    /// <summary>A key is forgotten after so long without a conflict.</summary>
+    /// <summary>A key expires after this time without a conflict.</summary>
     public const long KeptMilliseconds = 60_000;
 
     private readonly ImmutableArray<ContendedKey> _keys; // The latest first.
 
     private Contention(ImmutableArray<ContendedKey> keys) => _keys = keys;
 
-    /// <summary>The record without a conflict.</summary>
+    /// <summary>The empty record.</summary>
     public static Contention None { get; } = new([]);
 
-    /// <summary>The keys that are not forgotten at a Unix time. Stamps can go back, so later ones expire too.</summary>
+    /// <summary>
+    /// Returns the keys that have not expired at a Unix time. Timestamps can move backward, so keys that are too far in
+    /// the future expire too.
+    /// </summary>
     public IEnumerable<ContendedKey> At(long now) => _keys.Where(key => Math.Abs(now - key.Last) < KeptMilliseconds);
 
     /// <summary>Returns the record with one more conflict.</summary>

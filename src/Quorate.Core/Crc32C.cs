@@ -6,16 +6,18 @@ using System.Runtime.Intrinsics.X86;
 
 namespace Quorate.Core;
 
-/// <summary>CRC-32C (Castagnoli, RFC 3720 B.4): the checksum of every record, block and frame. "123456789" gives e3069283.</summary>
+/// <summary>
+/// CRC-32C (Castagnoli, RFC 3720 B.4): the checksum of every record, block and frame. "123456789" gives e3069283.
+/// </summary>
 public static class Crc32C
 {
     private const int Lanes = 4;
     private const int MinStripeBytes = 512;
 
-    /// <summary>Checksum of the bytes.</summary>
+    /// <summary>Returns the checksum of the bytes.</summary>
     public static uint Compute(ReadOnlySpan<byte> bytes) => Append(0, bytes);
 
-    /// <summary>Checksum of what <paramref name="crc"/> covers followed by <paramref name="bytes"/>.</summary>
+    /// <summary>Extends the checksum <paramref name="crc"/> with further bytes.</summary>
     public static uint Append(uint crc, ReadOnlySpan<byte> bytes)
     {
         while (bytes.Length >= MinStripeBytes && Sse42.X64.IsSupported && Pclmulqdq.IsSupported)
@@ -44,13 +46,17 @@ public static class Crc32C
         return ~crc;
     }
 
-    /// <summary>Checksum of two pieces from those of each, so that pieces can be read in another order than they are checked in.</summary>
+    /// <summary>
+    /// Combines the checksums of two adjacent pieces into the checksum of both, so that pieces can be read out of
+    /// order.
+    /// </summary>
     /// <param name="first">Checksum of the first piece.</param>
     /// <param name="second">Checksum of the second piece.</param>
     /// <param name="secondBytes">Length of the second piece.</param>
     public static uint Combine(uint first, uint second, long secondBytes)
     {
-        // A checksum is a remainder modulo the polynomial; that of the first piece is shifted by the bits behind it (as zlib does it).
+        // A checksum is a remainder modulo the polynomial. As in zlib, the first checksum is shifted by the length of
+        // the second piece.
         for (int bit = 0; secondBytes != 0; bit++, secondBytes >>= 1)
         {
             if ((secondBytes & 1) != 0) { first = Multiply(BytePowers[bit], first); }
@@ -81,7 +87,7 @@ public static class Crc32C
         return Multiply(shift, Multiply(shift, Multiply(shift, ~(uint)a) ^ ~(uint)b) ^ ~(uint)c) ^ ~(uint)d;
     }
 
-    // x^(8 * 2^i) modulo the polynomial. Polynomials have their highest bit for x^0.
+    // x^(8 * 2^i) modulo the polynomial. The highest bit holds the coefficient of x^0.
     private static readonly uint[] BytePowers = MakeBytePowers();
 
     private static uint[] MakeBytePowers()

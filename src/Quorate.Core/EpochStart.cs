@@ -2,12 +2,16 @@ using System.Collections.Immutable;
 
 namespace Quorate.Core;
 
-/// <summary>Where a <see cref="HistoryEpoch"/> began in a sequence whose positions may be used again.</summary>
+/// <summary>
+/// The position at which a <see cref="HistoryEpoch"/> began, in a sequence whose positions may be reused.
+/// </summary>
 /// <param name="Epoch">The epoch's <see cref="HistoryEpoch.Number"/>.</param>
 /// <param name="Position">The first position that belongs to it.</param>
 public readonly record struct EpochStart(int Epoch, long Position)
 {
-    /// <summary>True if a sequence with these starts, oldest first, has yet to enter an epoch.</summary>
+    /// <summary>
+    /// True if <paramref name="epoch"/> is newer than all <paramref name="starts"/>, which are oldest first.
+    /// </summary>
     public static bool IsDue(ImmutableArray<EpochStart> starts, int epoch) =>
         epoch > (starts.IsEmpty ? 0 : starts[^1].Epoch);
 

@@ -2,16 +2,23 @@ using System.Numerics;
 
 namespace Quorate.Core;
 
-/// <summary>Functions of mathematics that give the same bits on every platform, and with every version of .NET: replicated state depends on them.</summary>
+/// <summary>
+/// Math functions that return the same bits on every platform and .NET version, because replicated state depends on
+/// their results.
+/// </summary>
 /// <remarks>
-/// Those of <see cref="Math"/> are the C library's, and these differ in the last bit. Here are only additions, multiplications, divisions and roots, which IEEE 754 fixes. Almost
-/// all is computed with two doubles for a number, some 100 bits, and rounded once: the result is the nearest double but for one case in millions, and then the next
-/// one. (Dekker, "A floating-point technique for extending the available precision", 1971; Payne and Hanek, "Radian reduction for trigonometric functions", 1983.)
+/// <see cref="Math"/> calls the C library, whose results differ between platforms in the last bit. This class uses only
+/// the operations that IEEE 754 defines exactly: addition, multiplication, division and square root. It computes mostly
+/// in double-double arithmetic (about 100 bits) and rounds once. The result is the nearest double, except in about one
+/// case in millions, where it is the adjacent one.
+///
+/// See Dekker, "A floating-point technique for extending the available precision" (1971), and Payne and Hanek, "Radian
+/// reduction for trigonometric functions" (1983).
 /// </remarks>
 public static class ExactMath
 {
     private const int ConstantBits = 1408;
-    private const int SmallStep = 16; // Tables have a value for each sixteenth.
+    private const int SmallStep = 16; // The tables have one entry per multiple of 1/16.
 
     private static readonly BigInteger PiBits = (16 * InverseArc(5, -1)) - (4 * InverseArc(239, -1)); // Machin's formula.
     private static readonly ulong[] TwoOverPi = MakeTwoOverPi();
@@ -36,7 +43,7 @@ public static class ExactMath
     /// <summary>The logarithm to the base 10.</summary>
     public static double Log10(double x) => x > 0 && double.IsFinite(x) ? (LogOf(x) * PerLn10).Sum : Log(x);
 
-    /// <summary>x to the power of y, with C's answers for infinities and zeros.</summary>
+    /// <summary>x to the power of y, with the same results as C for infinities and zeros.</summary>
     public static double Pow(double x, double y)
     {
         if (y == 0 || x == 1) { return 1; }
@@ -86,14 +93,14 @@ public static class ExactMath
         return (quadrant & 1) == 0 ? (SinOf(rest) / CosOf(rest)).Sum : -(CosOf(rest) / SinOf(rest)).Sum;
     }
 
-    /// <summary>The angle from -pi/2 to pi/2 whose sine this is.</summary>
+    /// <summary>The arcsine, from -pi/2 to pi/2.</summary>
     public static double Asin(double x)
     {
         if (!(Math.Abs(x) < 1)) { return Math.Abs(x) == 1 ? Math.CopySign(HalfPi.High, x) : double.NaN; }
         return Math.Abs(x) < 1e-8 ? x : Math.CopySign(AtanOf(new Pair(Math.Abs(x)) / OtherSide(x)).Sum, x);
     }
 
-    /// <summary>The angle from 0 to pi whose cosine this is.</summary>
+    /// <summary>The arccosine, from 0 to pi.</summary>
     public static double Acos(double x)
     {
         if (!(Math.Abs(x) < 1)) { return x == 1 ? 0 : x == -1 ? Pi.High : double.NaN; }
@@ -102,7 +109,7 @@ public static class ExactMath
         return x > 0 ? angle.Sum : (Pi - angle).Sum;
     }
 
-    /// <summary>The angle from -pi/2 to pi/2 whose tangent this is.</summary>
+    /// <summary>The arctangent, from -pi/2 to pi/2.</summary>
     public static double Atan(double x)
     {
         double size = Math.Abs(x);
@@ -148,7 +155,7 @@ public static class ExactMath
         return double.IsNaN(x) || size < 1e-8 ? x : Math.CopySign(size > 40 ? 1 : ((ExpOf(size) - ExpOf(-size)) / (ExpOf(size) + ExpOf(-size))).Sum, x);
     }
 
-    /// <summary>What is left of x when y was taken away as often as it goes: exact, and with the sign of x.</summary>
+    /// <summary>The exact remainder of x / y, with the sign of x.</summary>
     public static double Fmod(double x, double y)
     {
         (double dividend, double divisor) = (Math.Abs(x), Math.Abs(y));
@@ -157,7 +164,9 @@ public static class ExactMath
         (ulong rest, int exponent) = Split(dividend);
         (ulong mantissa, int least) = Split(divisor);
         rest %= mantissa;
-        for (int left = exponent - least; left > 0 && rest != 0; left -= 11) { rest = (rest << Math.Min(left, 11)) % mantissa; } // 53 and 11 bits have room.
+
+        // 53 + 11 bits fit in a ulong.
+        for (int left = exponent - least; left > 0 && rest != 0; left -= 11) { rest = (rest << Math.Min(left, 11)) % mantissa; }
         return Math.CopySign(Math.ScaleB((double)rest, least), x);
     }
 
@@ -169,9 +178,10 @@ public static class ExactMath
         return exponent == 0 ? (mantissa, -1074) : (mantissa | (1UL << 52), exponent - 1075);
     }
 
-    // ---- With pairs
+    // ---- Double-double algorithms
 
-    // e^x = 2^k e^r, and e^r from r/256 by eight squares; of e^r - 1, so that nothing small is lost.
+    // e^x = 2^k e^r. Computes e^(r/256) and squares it eight times. It works on e^r - 1, so that small terms keep their
+    // precision.
     private static Pair ExpOf(Pair x, out int power)
     {
         power = (int)Math.Round(x.High / Ln2.High);
@@ -190,7 +200,7 @@ public static class ExactMath
 
     private static double Scaled(Pair exponent, int power = 0) => Math.ScaleB(ExpOf(exponent, out int own).Sum, own + power);
 
-    // x = 2^k m, and log m = log c + 2 atanh((m - c) / (m + c)), where c is the sixteenth next to m.
+    // x = 2^k m, and log m = log c + 2 atanh((m - c) / (m + c)), where c is the multiple of 1/16 nearest to m.
     private static Pair LogOf(double x)
     {
         int power = Math.ILogB(x);
@@ -209,7 +219,7 @@ public static class ExactMath
         return power == 0 ? result : result + (Ln2 * new Pair(power));
     }
 
-    // atan t = atan c + atan((t - c) / (1 + t c)), where c is the sixteenth next to t.
+    // atan t = atan c + atan((t - c) / (1 + t c)), where c is the multiple of 1/16 nearest to t.
     private static Pair AtanOf(Pair tangent)
     {
         if (tangent.High > 1) { return HalfPi - AtanOf(new Pair(1) / tangent); }
@@ -224,7 +234,7 @@ public static class ExactMath
 
     private static Pair CosOf(Pair angle) => Sum(CosTerms, angle * angle, precise: 7);
 
-    // The root of 1 - x^2.
+    // The square root of 1 - x^2.
     private static Pair OtherSide(double x)
     {
         Pair square = (new Pair(1) - new Pair(x)) * (new Pair(1) + new Pair(x));
@@ -232,14 +242,15 @@ public static class ExactMath
         return root + ((square - (root * root)) / new Pair(2 * root.High));
     }
 
-    // The angle less so many right angles, which are the result: what is left is between -pi/4 and pi/4.
+    // Reduces the angle by a multiple of pi/2 to [-pi/4, pi/4], and returns that multiple modulo 4.
     private static int Reduce(double angle, out Pair rest)
     {
         rest = new Pair(angle);
         if (Math.Abs(angle) <= 0.785) { return 0; }
         unchecked
         {
-            // The product with those 256 bits of 2/pi that make neither whole turns nor nothing: two bits before the point.
+            // Multiply by the 256 relevant bits of 2/pi: higher bits only add whole turns, and lower bits are
+            // negligible. The product has two bits before the binary point.
             (ulong mantissa, int exponent) = Split(Math.Abs(angle));
             int first = exponent - 2 + 64; // The table begins with 64 zeros.
             Span<ulong> product = stackalloc ulong[4];
@@ -275,7 +286,8 @@ public static class ExactMath
         }
     }
 
-    // The terms far behind are so small that one double is enough for them.
+    // Evaluates a polynomial by Horner's method. The terms from index `precise` on are so small that one double
+    // suffices.
     private static Pair Sum(Pair[] terms, Pair x, int precise)
     {
         double small = terms[^1].High;
@@ -287,7 +299,7 @@ public static class ExactMath
 
     // ---- Constants, computed once
 
-    // Each term is the one before divided by a number, and has its sign or the other one.
+    // Builds series coefficients. Each is the previous one divided by a signed integer.
     private static Pair[] Terms(int count, Func<int, (int Divisor, int Sign)> next)
     {
         var terms = new Pair[count];
@@ -352,7 +364,9 @@ public static class ExactMath
         return Pair.Ordered(Math.ScaleB((double)high, shift - ConstantBits), Math.ScaleB((double)low, shift - 53 - ConstantBits));
     }
 
-    /// <summary>A number as the sum of two doubles, the second one smaller than the last bit of the first.</summary>
+    /// <summary>
+    /// A double-double number: the sum of two doubles, where the second is smaller than the last bit of the first.
+    /// </summary>
     private readonly struct Pair(double high, double low = 0)
     {
         public readonly double High = high;
@@ -360,7 +374,7 @@ public static class ExactMath
 
         public double Sum => High + Low;
 
-        /// <summary>The exact sum of two numbers, of which the first is not smaller.</summary>
+        /// <summary>The exact sum of two numbers. The first must not be smaller in magnitude.</summary>
         public static Pair Ordered(double larger, double smaller)
         {
             double sum = larger + smaller;
@@ -403,7 +417,7 @@ public static class ExactMath
             return new(sum, (a - (sum - part)) + (b - part));
         }
 
-        // 26 bits each, so that their products are exact.
+        // Splits a double into two halves of 26 bits, whose products are exact.
         private static (double, double) Halves(double number)
         {
             double shifted = number * 134217729;

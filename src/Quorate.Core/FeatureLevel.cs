@@ -3,18 +3,22 @@ using System.Collections.Immutable;
 namespace Quorate.Core;
 
 /// <summary>
-/// What a build can do that earlier ones cannot, as one number. An entry tells the level that all members had when it was made, and is applied by the rules of that
-/// level, on every replica and for ever. So members of two releases serve in one cluster, and nothing new happens before the last of them can do it.
+/// Versions the replicated behaviour, like etcd's cluster version. Each entry records the level that all members
+/// supported when it was created, and every replica always applies it by the rules of that level. Members of two
+/// releases can therefore run in one cluster, and a new feature starts only when all members support it.
 /// </summary>
 public static class FeatureLevel
 {
-    /// <summary>The first release, which tells no level.</summary>
+    /// <summary>The first release, which reports no level.</summary>
     public const int First = 0;
 
-    /// <summary>What a command may cost those that apply it is limited.</summary>
+    /// <summary>The cost of applying one command is limited.</summary>
     public const int ApplyLimits = 1;
 
-    /// <summary>Replicas are compared by commands of the host, whatever their machine; before, by commands of the machine.</summary>
+    /// <summary>
+    /// The host compares replicas with its own commands, for every state machine. Below this level, the machine's
+    /// commands do that.
+    /// </summary>
     public const int HostChecks = 2;
 
     /// <summary>Keyspaces may be of the kind redis.</summary>
@@ -23,25 +27,25 @@ public static class FeatureLevel
     /// <summary>Keyspaces may be of the kind kafka.</summary>
     public const int KafkaKeyspaces = 4;
 
-    /// <summary>A keyspace's changes may be told as a topic of event streams.</summary>
+    /// <summary>A keyspace's changes can be published as a Kafka topic (change data capture).</summary>
     public const int ChangeTopics = 5;
 
-    /// <summary>Members and keyspaces are kept by a group of their own.</summary>
+    /// <summary>A dedicated Raft group stores the members and keyspaces.</summary>
     public const int ClusterGroup = 6;
 
-    /// <summary>The cluster's map says where replicas are, and under which ids: they may leave a node and come back.</summary>
+    /// <summary>The placement map assigns replicas and their ids, so a replica can leave a node and return.</summary>
     public const int Placements = 7;
 
-    /// <summary>A keyspace's keys may be spread over several groups.</summary>
+    /// <summary>A keyspace can be sharded.</summary>
     public const int SpreadKeyspaces = 8;
 
-    /// <summary>A shard may have fewer copies than there are members, and the cluster moves them.</summary>
+    /// <summary>A shard can have fewer replicas than there are members, and the cluster moves them.</summary>
     public const int Copies = 9;
 
-    /// <summary>There may be 10,000 keyspaces; before, 1,000.</summary>
+    /// <summary>The limit on keyspaces is 10,000 instead of 1,000.</summary>
     public const int ManyKeyspaces = 10;
 
-    /// <summary>A group of a spread keyspace may give a part of its slots to a new one.</summary>
+    /// <summary>A shard of a sharded keyspace can be split.</summary>
     public const int Splits = 10;
 
     /// <summary>A member can ask another one whether a client administers a keyspace.</summary>
@@ -56,7 +60,7 @@ public static class FeatureLevel
     /// <summary>Large Redis strings are stored in chunks, and may grow to 512 MiB.</summary>
     public const int ChunkedStrings = 12;
 
-    /// <summary>Every member can propose a command of 32 MiB, such as a Redis transaction; before, of 16 MiB.</summary>
+    /// <summary>Every member can propose a command of 32 MiB instead of 16 MiB, such as a Redis transaction.</summary>
     public const int LargeCommands = 12;
 
     /// <summary>
@@ -79,7 +83,7 @@ public static class FeatureLevel
     /// <summary>A member forwards commands together with their order, which the leader keeps.</summary>
     public const int OrderedForwarding = 11;
 
-    /// <summary>What a Redis command may cost the members that apply it is bounded; long commands take steps.</summary>
+    /// <summary>The cost of applying a Redis command is bounded, and long commands run in steps.</summary>
     public const int BoundedRedis = 12;
 
     /// <summary>A keyspace can be restored into a running cluster.</summary>
@@ -97,7 +101,7 @@ public static class FeatureLevel
     /// <summary>A transaction can span shards and keyspaces, and a shard's gate can be closed.</summary>
     public const int Transactions = 15;
 
-    /// <summary>A Kafka keyspace may spread its partitions over several shards.</summary>
+    /// <summary>A Kafka keyspace can distribute its partitions over several shards.</summary>
     public const int ShardedKafka = 15;
 
     /// <summary>Keyspaces may be of the kind dynamodb.</summary>
@@ -112,19 +116,29 @@ public static class FeatureLevel
     /// <summary>Kafka keyspaces have what the requests of Kafka 4 need, such as its consumer group protocol.</summary>
     public const int Kafka4 = 17;
 
-    /// <summary>Times that users see come from the clocks of a quorum, and absolute expiry times are absolute.</summary>
+    /// <summary>
+    /// Times that users see come from the clocks of a quorum, and absolute expiry times are absolute.
+    /// </summary>
     public const int AgreedTime = 18;
 
-    /// <summary>A restore or a recovery starts a new epoch, so that identifiers do not return with another meaning.</summary>
+    /// <summary>
+    /// A restore or a recovery starts a new epoch, so that identifiers do not return with another meaning.
+    /// </summary>
     public const int HistoryEpochs = 18;
 
-    /// <summary>A write to an available keyspace never undoes one that a quorum of its sites has acknowledged.</summary>
+    /// <summary>
+    /// A write to an available keyspace never undoes one that a quorum of its sites has acknowledged.
+    /// </summary>
     public const int SiteQuorums = 18;
 
-    /// <summary>A transaction's id is remembered in a place that does not depend on the state of its keyspaces.</summary>
+    /// <summary>
+    /// A transaction's id is stored in a location that does not depend on the state of its keyspaces.
+    /// </summary>
     public const int StableTransactionIds = 18;
 
-    /// <summary>Backups, also scheduled ones, are as of one moment and hold all acknowledged transactions.</summary>
+    /// <summary>
+    /// Backups, including scheduled ones, are point-in-time and contain all acknowledged transactions.
+    /// </summary>
     public const int ConsistentBackups = 18;
 
     /// <summary>Buckets and objects have the settings that common tools send, and a bucket can be public.</summary>
@@ -154,7 +168,7 @@ public static class FeatureLevel
     /// <summary>A keyspace can have limits of connections, requests and bytes, and a weight.</summary>
     public const int KeyspaceLimits = 20;
 
-    /// <summary>Members can have labels, and a keyspace can be tied to one.</summary>
+    /// <summary>Members can have labels, and a keyspace can be tied to a label.</summary>
     public const int Labels = 20;
 
     /// <summary>Redis commands across slots commit their effects, and can reserve keys or lock whole shards.</summary>
@@ -181,7 +195,7 @@ public static class FeatureLevel
     /// <summary>All rules of the sixth release share this level. The upgrade guide lists them.</summary>
     public const int SixthRelease = 27;
 
-    /// <summary>This build's.</summary>
+    /// <summary>The level of this build.</summary>
     public const int Newest = SixthRelease;
 
     /// <summary>

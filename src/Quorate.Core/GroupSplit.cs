@@ -2,26 +2,32 @@ using System.Collections.Immutable;
 
 namespace Quorate.Core;
 
-/// <summary>How far the split of a group has come, as the cluster's map has been told.</summary>
+/// <summary>The progress of a shard split, as reported to the placement map.</summary>
 public enum SplitStage : byte
 {
-    /// <summary>It is wanted. The group may have done it already.</summary>
+    /// <summary>The split is requested. The parent shard may already have applied it.</summary>
     Begun = 0,
 
-    /// <summary>The new group has a leader: the slots are its own.</summary>
+    /// <summary>The child shard has a leader and owns its slots.</summary>
     Made = 1,
 
-    /// <summary>Each voter of the new group has what it began with: the old one may forget that.</summary>
+    /// <summary>Every voter of the child has its initial state, so the parent may drop that data.</summary>
     Held = 2,
 
-    /// <summary>The old one has forgotten it. The next split may begin.</summary>
+    /// <summary>The parent has dropped the data. The next split may begin.</summary>
     Done = 3,
 
-    /// <summary>The old group has refused it, for good: its members were changing, or its state cannot be parted. The map forgets it.</summary>
+    /// <summary>
+    /// The parent permanently rejected the split, because its membership was changing or its state cannot be split. The
+    /// map removes the split.
+    /// </summary>
     Refused = 4,
 }
 
-/// <summary>What the leader of a growing keyspace's first shard asks of the map. The numbers are logged.</summary>
+/// <summary>
+/// A request from the leader of a growing keyspace's first shard to the placement map. The values are stored in the
+/// log.
+/// </summary>
 public enum GrowthStep : byte
 {
     /// <summary>Record the <see cref="Keyspace.ConvertedPercent"/>.</summary>
@@ -37,54 +43,64 @@ public enum GrowthStep : byte
     Abandon = 3,
 }
 
-/// <summary>A group of a spread keyspace gives the upper part of its slots to a new one. All of this is fixed when it begins, and never chosen again.</summary>
-/// <param name="Parent">The shard that has the slots.</param>
-/// <param name="Child">The new one, and the slots that it begins with.</param>
-/// <param name="Voters">The new group's first voters, on the nodes of the old one's. None once all have what
-/// it began with, unless the cluster has standby members, which may reach the split much later.</param>
+/// <summary>
+/// A split, in which a shard hands the upper part of its slots to a new shard. Its parameters are fixed when it begins.
+/// </summary>
+/// <param name="Parent">The shard that is split.</param>
+/// <param name="Child">The new shard and its initial slots.</param>
+/// <param name="Voters">
+/// The child's initial voters, on the nodes of the parent's voters. Empty once they all have their initial state,
+/// unless the cluster has standby members, which may apply the split much later.
+/// </param>
 public sealed record GroupSplit(ShardId Parent, KeyspaceGroup Child, ImmutableArray<ReplicaPlace> Voters)
 {
-    /// <summary>How far it has come.</summary>
+    /// <summary>The progress of the split.</summary>
     public SplitStage Stage { get; init; }
 }
 
-/// <summary>What a machine does whose state can be split between two slots.</summary>
+/// <summary>A state machine whose state can be split at a slot boundary.</summary>
 public interface ISplitMachine
 {
     /// <summary>
-    /// Roughly how much of an unsharded state lies in its slots. At 100, where it stays, the machine can be split as if
-    /// it had all slots. That split makes it a sharded one.
+    /// The approximate percentage of an unsharded state that has been moved into slot order. It stays at 100 once it
+    /// gets there. The machine can then be split as if it owned all slots, and that split makes it sharded.
     /// </summary>
     int ConvertedPercent => 100;
 
-    /// <summary>Moves a bounded number of rows into their slots. The machine stays an unsharded one.</summary>
+    /// <summary>Moves a bounded number of rows into their slots. The machine stays unsharded.</summary>
     void ConvertRows(in CommittedCommand command, IStoreWriter store)
     {
     }
 
-    /// <summary>Where the rows of a slot begin; of the one behind the last: where those of all slots end.</summary>
-    /// <remarks>It is a prefix that all slots share, and then the slot as two bytes, big-endian.</remarks>
+    /// <summary>
+    /// Returns the lower bound of a slot's row keys. For the slot after the last, it is the upper bound of all slots.
+    /// </summary>
+    /// <remarks>The key is a prefix that all slots share, followed by the slot as two big-endian bytes.</remarks>
     ReadOnlyMemory<byte> RowsOf(int slot);
 
-    /// <summary>Begins to find out what it must know to be split before a slot, and goes on by its timers. Asked again, it changes nothing.</summary>
+    /// <summary>
+    /// Starts to gather what the machine needs for a split before <paramref name="slot"/>. The machine's timers
+    /// continue the work. A repeated call has no effect.
+    /// </summary>
     void PrepareSplit(int slot, in CommittedCommand command, IStoreWriter store);
 
-    /// <summary>True since it was told to prepare for this slot.</summary>
+    /// <summary>True once <see cref="PrepareSplit"/> was called for this slot.</summary>
     bool IsPreparing(int slot);
 
-    /// <summary>True once it can be split there, in no time.</summary>
+    /// <summary>True once the preparation is complete, so that a split at this slot is immediate.</summary>
     bool CanSplit(int slot);
 
-    /// <summary>False if its state has something that cannot be parted.</summary>
+    /// <summary>False if the state contains data that cannot be split.</summary>
     bool MaySplit(IStoreReader store);
 
     /// <summary>
-    /// Gives away all slots from one on. Their rows stay in the store, and the machine never looks at them again. It is opened anew afterwards.
+    /// Gives up all slots from <paramref name="slot"/> on. Their rows stay in the store, but the machine never reads
+    /// them again. The host reopens the machine afterwards.
     /// </summary>
-    /// <returns>The rows beside those of its slots with which another machine goes on with them.</returns>
+    /// <returns>The rows that the child's machine needs in addition to the rows of those slots.</returns>
     ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store);
 
-    /// <summary>The same, for a machine that needs the time or the feature level of the split.</summary>
+    /// <summary>The overload for a machine that needs the time or the feature level of the split.</summary>
     ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, in CommittedCommand command, IStoreWriter store) =>
         Split(slot, store);
 }

@@ -1,14 +1,14 @@
 namespace Quorate.Core;
 
 /// <summary>
-/// When the present history of a shard began. A restore or a recovery from quorum loss may discard entries whose
+/// The start of a shard's current history. A restore or a recovery from quorum loss may discard entries whose
 /// identifiers clients still hold, so the host then begins a new epoch. See Epochs.md in Quorate.Replication.
 /// </summary>
 /// <remarks>A machine reads it when it is opened, and a door reads it from a view.</remarks>
-/// <param name="Milliseconds">The Unix time of its beginning; 0 in a shard's first history.</param>
+/// <param name="Milliseconds">The Unix time at which the epoch began, or 0 for a shard's first epoch.</param>
 public readonly record struct HistoryEpoch(long Milliseconds)
 {
-    /// <summary>No <see cref="Number"/> lies between 0 and this one.</summary>
+    /// <summary>The lowest <see cref="Number"/> of any epoch but the first.</summary>
     public const int MinNumber = 1 << 26;
 
     private const long OriginSeconds = 1_500_000_000;
@@ -21,7 +21,7 @@ public readonly record struct HistoryEpoch(long Milliseconds)
     /// </summary>
     public static ReadOnlySpan<byte> Key => [0, (byte)'E'];
 
-    /// <summary>The shard's clock at its beginning.</summary>
+    /// <summary>The shard's clock when the epoch began.</summary>
     public long Clock { get; init; }
 
     /// <summary>True in a shard that was never restored or recovered.</summary>
@@ -31,8 +31,8 @@ public readonly record struct HistoryEpoch(long Milliseconds)
     public int Number => IsFirst ? 0 : (int)((Milliseconds / 1000) - OriginSeconds);
 
     /// <summary>
-    /// Where counters continue: the time in microseconds. No counter advances by a million a second, so no earlier
-    /// history has reached it. It is below 2^53, so JavaScript clients keep it exactly.
+    /// The value from which counters continue: the epoch's start in microseconds. No counter advances by a million per
+    /// second, so no earlier epoch has reached it. It is below 2^53, so JavaScript clients represent it exactly.
     /// </summary>
     public long FirstId => Milliseconds * 1000;
 
@@ -46,19 +46,21 @@ public readonly record struct HistoryEpoch(long Milliseconds)
     /// <summary>Records that an epoch is due, which must follow a Unix time.</summary>
     public static void WriteDue(IStoreWriter store, long after) => WriteRecord(store, 0, after);
 
-    /// <summary>Returns the identifier that follows the last one of a counter.</summary>
+    /// <summary>Returns the next identifier of a counter, which is at least <see cref="FirstId"/>.</summary>
     public long NextId(long last) => Math.Max(last + 1, FirstId);
 
     /// <summary>
-    /// Returns a Unix time that has passed when the shard's clock shows this, whatever the wall clocks say; 0 for the
-    /// first epoch. A tenth of the epoch's age is left out, because a monotonic clock may run fast.
+    /// Returns a lower bound on the Unix time at a reading of the shard's clock, independent of wall clocks. It is 0
+    /// for the first epoch. A tenth of the epoch's age is subtracted, because a monotonic clock may run fast.
     /// </summary>
     public long ReachedAt(long clock) => IsFirst ? 0 : Milliseconds + (Math.Max(0, clock - Clock) / 10 * 9);
 
     /// <summary>Returns the epoch that follows this one.</summary>
     /// <param name="now">The Unix time, which may be wrong.</param>
     /// <param name="clock">The shard's clock.</param>
-    /// <param name="after">What the epoch of a backup had reached.</param>
+    /// <param name="after">
+    /// A Unix time that the new epoch must follow, such as the time that a backup's epoch had reached.
+    /// </param>
     public HistoryEpoch Next(long now, long clock = 0, long after = 0) =>
         new(Math.Clamp(Math.Max(now, Math.Max(ReachedAt(clock), after) + 1000), Earliest, Latest)) { Clock = clock };
 

@@ -3,57 +3,69 @@ using System.Collections.Immutable;
 namespace Quorate.Core;
 
 /// <summary>
-/// What the machine of one shard does for the whole cluster beside its own work: it keeps who belongs to it, and its keyspaces. The hosts of all nodes act on what it says.
+/// A state machine that also stores the cluster's metadata: its members and keyspaces. The hosts on all nodes act on
+/// that metadata.
 /// </summary>
 public interface IClusterMachine
 {
-    /// <summary>True if the command asks for a change of the shard's members: a leader lets <see cref="JudgeMembers"/> decide before it is in the log.</summary>
+    /// <summary>
+    /// True if the command requests a membership change. The leader passes it to <see cref="JudgeMembers"/> before
+    /// appending it.
+    /// </summary>
     bool ChangesMembers(ReadOnlySpan<byte> command);
 
     /// <summary>
-    /// True if <see cref="JudgeMembers"/> must see the command's effect. It then waits in one queue with the changes of
-    /// members.
+    /// True if <see cref="JudgeMembers"/> must see the command's effect. The command then waits in the same queue as
+    /// membership changes.
     /// </summary>
     bool BindsMembers(ReadOnlySpan<byte> command) => false;
 
     /// <summary>
-    /// Decides on a leader about a command that <see cref="ChangesMembers"/>. All changes before it are applied and no other is under
-    /// way. The verdict's command and steps travel in one entry, so what the machine stores of members cannot part from the group.
+    /// Validates a membership command on the leader. All earlier changes are applied, and no other is in progress. The
+    /// verdict's command and steps go into one entry, so the machine's member records cannot diverge from the Raft
+    /// membership.
     /// </summary>
     /// <param name="command">The command as it was proposed.</param>
     /// <param name="members">All members, in order of id.</param>
-    /// <param name="fresh">An id for a new member: no member's.</param>
-    /// <param name="store">What this leader has applied.</param>
-    /// <returns>Null if the machine changes no members: the command is applied as any other.</returns>
+    /// <param name="fresh">An unused id for a new member.</param>
+    /// <param name="store">The leader's applied state.</param>
+    /// <returns>Null if the machine changes no membership. The command is then applied like any other.</returns>
     MemberVerdict? JudgeMembers(ReadOnlySpan<byte> command, ImmutableArray<MemberFact> members, NodeId fresh, IStoreReader store);
 
-    /// <summary>The verdict that removes a member which the operator has given up. No rule can refuse it.</summary>
+    /// <summary>
+    /// Returns the verdict that removes a member which the operator has declared lost. No rule can reject it.
+    /// </summary>
     MemberVerdict Expel(NodeId member);
 
     /// <summary>
-    /// The keyspaces that the state speaks of: hosts create and delete shards by it. Another object whenever the list has changed, by <see cref="IStateMachine.Open"/> or
-    /// <see cref="IStateMachine.Apply"/>.
+    /// The current keyspaces, from which hosts create and delete shards. It is a new object whenever
+    /// <see cref="IStateMachine.Open"/> or <see cref="IStateMachine.Apply"/> has changed the list.
     /// </summary>
     KeyspaceList Keyspaces { get; }
 
-    /// <summary>True if the command is about members or keyspaces: it is taken only where their records are kept.</summary>
+    /// <summary>
+    /// True if the command concerns members or keyspaces. Only the shard that stores those records accepts it.
+    /// </summary>
     bool IsAboutCluster(ReadOnlySpan<byte> command);
 
-    /// <summary>Answers such a command where the records are not, or not yet: nothing has happened.</summary>
+    /// <summary>Writes the rejection of such a command on a shard that does not store the records.</summary>
     void RefuseElsewhere(ByteWriter reply);
 
-    /// <summary>All records about members and keyspaces lie from here to before there, and no others. The same for every machine that keeps them.</summary>
+    /// <summary>
+    /// The key range [Lower, Upper) that contains exactly the member and keyspace records. It is the same for every
+    /// machine that stores them.
+    /// </summary>
     (ReadOnlyMemory<byte> Lower, ReadOnlyMemory<byte> Upper) ClusterRecords { get; }
 
     /// <summary>
-    /// Where the replicas of all shards are to be; null as long as the state does not say: then each member of the cluster has one of every shard, under its own number. Another
-    /// object whenever it has changed.
+    /// The desired placement of all replicas. It is a new object after each change. While it is null, every member has
+    /// a replica of every shard, whose id is the member's id.
     /// </summary>
     PlacementTable? Placements => null;
 
-    /// <summary>Changes it. What does not fit the state any more changes nothing.</summary>
-    /// <param name="change">What is to change.</param>
-    /// <param name="at">The entry that it came in.</param>
+    /// <summary>Applies a change to the placement map. A change that no longer fits the state is ignored.</summary>
+    /// <param name="change">The change.</param>
+    /// <param name="at">The index of the entry that carries it.</param>
     /// <param name="store">The state.</param>
     void ChangePlacements(PlacementChange change, LogIndex at, IStoreWriter store)
     {

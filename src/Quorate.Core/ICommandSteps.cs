@@ -11,13 +11,14 @@ public interface ICommandSteps
     int StepWork { get; }
 
     /// <summary>
-    /// Hands over the rest of the command, which must be the last action of <see cref="IStateMachine.Apply"/>. The rest
-    /// may go on using the store and the reply. The host applies nothing else to this machine until it has returned.
+    /// Hands the remaining work of a command to the host. This must be the last action of
+    /// <see cref="IStateMachine.Apply"/>. The work may keep using the store and the reply. The host applies nothing
+    /// else to this machine until it completes.
     /// </summary>
     void Defer(Action rest);
 
     /// <summary>
-    /// Ends a step of the rest. Throws if the host abandons the command; the machine must not catch that.
+    /// Ends one step of the deferred work. Throws if the host abandons the command; the machine must not catch that.
     /// </summary>
     /// <param name="needsMemory">
     /// True if the command holds much memory, or is about to. Only one such command of a node runs at a time.

@@ -1,21 +1,21 @@
 namespace Quorate.Core;
 
-/// <summary>Where a restored shard continues.</summary>
+/// <summary>The position from which a restored shard continues.</summary>
 /// <param name="Revision">Its revision, if its kind has revisions.</param>
-/// <param name="Compacted">The revision before which it has no history; -1 if it has all.</param>
-/// <param name="Clock">The clock of the shard that was dumped, by which the records have their deadlines.</param>
+/// <param name="Compacted">The compacted revision, or -1 if the whole history is available.</param>
+/// <param name="Clock">The clock of the dumped shard, to which the records' deadlines refer.</param>
 public readonly record struct RestorePoint(long Revision, long Compacted, long Clock);
 
 /// <summary>
-/// A state machine's part in filling a shard of a running cluster from a dump. Every replica calls these members at
-/// the same place of the log, and they keep their state in the store. They throw <see cref="InvalidDataException"/> for
-/// records that no dump of their kind has.
+/// A state machine's part in restoring a dump into a shard of a running cluster. Every replica calls these members at
+/// the same log position, and they keep their state in the store. They throw <see cref="InvalidDataException"/> for a
+/// record that cannot occur in a dump of their kind.
 /// </summary>
 public interface IRestoreRules
 {
     /// <summary>
-    /// True if the machine stays open meanwhile: it hides the records until <see cref="Complete"/>, refuses writes, and
-    /// keeps its clock. Otherwise the host shows it an empty store and gives it no commands until then.
+    /// True if the machine stays open during the restore: it hides the records until <see cref="Complete"/>, rejects
+    /// writes, and keeps its clock. Otherwise the host shows it an empty store and applies no commands until then.
     /// </summary>
     bool StaysOpen => false;
 
@@ -30,17 +30,19 @@ public interface IRestoreRules
     /// <summary>Adds one record of a dump.</summary>
     void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, IStoreWriter store);
 
-    /// <summary>Writes a bounded part of what follows from all records together. Returns true when done.</summary>
-    /// <param name="point">Where the shard continues.</param>
+    /// <summary>
+    /// Does a bounded part of the work that needs all records, and writes the derived data. Returns true when done.
+    /// </summary>
+    /// <param name="point">The position from which the shard continues.</param>
     /// <param name="clock">The clock of this shard.</param>
     /// <param name="store">The store.</param>
     bool Derive(in RestorePoint point, long clock, IStoreWriter store) => true;
 
     /// <summary>Makes the records the machine's state. The host then opens the machine again.</summary>
-    /// <param name="point">Where the shard continues.</param>
+    /// <param name="point">The position from which the shard continues.</param>
     /// <param name="shard">The shard.</param>
     /// <param name="store">The store.</param>
-    /// <returns>False if it has kept the present users, because those of the dump would require no login.</returns>
+    /// <returns>False if the machine kept the current users, because the dump's would disable authentication.</returns>
     bool Complete(in RestorePoint point, ShardId shard, IStoreWriter store) => true;
 
     /// <summary>Removes all that was written since <see cref="Begin"/>. Only if <see cref="StaysOpen"/>.</summary>

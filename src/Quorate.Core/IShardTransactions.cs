@@ -1,6 +1,6 @@
 namespace Quorate.Core;
 
-/// <summary>What a shard holds of transactions that span shards.</summary>
+/// <summary>A shard's statistics of cross-shard transactions.</summary>
 /// <param name="Prepared">The parts that hold locks and wait for a decision.</param>
 /// <param name="Locks">The locks of those parts.</param>
 /// <param name="Records">The commit records that the shard keeps as a coordinator.</param>
@@ -35,10 +35,10 @@ public readonly record struct TransactionCounts(int Prepared, int Locks, long Re
 /// <param name="Sequence">The number of that attempt.</param>
 public readonly record struct ShardFact(LogIndex Applied, byte Step = 0, ulong Driver = 0, ulong Sequence = 0);
 
-/// <summary>The standby region's replicas of the other shards.</summary>
+/// <summary>Access to the standby region's replicas of the other shards.</summary>
 public interface IOtherShards
 {
-    /// <summary>True if a shard's replica shows the fact, or if there is no point in waiting for that.</summary>
+    /// <summary>True if the fact holds on the shard's replica, or if waiting for it is pointless.</summary>
     bool Shows(ShardId shard, ShardFact fact);
 }
 
@@ -57,7 +57,9 @@ public interface IShardTransactions
     /// <summary>The urgency of a transaction command; null for any other command. Reads no state.</summary>
     CommandUrgency? UrgencyOf(ReadOnlySpan<byte> command);
 
-    /// <summary>True if a Prepare or a Decide may add data, so that a quota refuses it. Reads no state.</summary>
+    /// <summary>
+    /// True if the command is a Prepare or Decide that may add data, and so is subject to the quota. Reads no state.
+    /// </summary>
     bool NeedsQuota(ReadOnlySpan<byte> command);
 
     /// <summary>False if the command follows a step of its transaction that another shard has yet to apply.</summary>
@@ -66,7 +68,7 @@ public interface IShardTransactions
     /// <param name="others">The other shards.</param>
     bool IsInTurn(ReadOnlySpan<byte> command, IStoreReader store, IOtherShards others);
 
-    /// <summary>True if a view of this shard shows the step that another shard waits for. Any thread.</summary>
+    /// <summary>True if a view of this shard contains the step that another shard waits for. Thread-safe.</summary>
     bool HasStep(ShardFact fact, IReadView view);
 
     /// <summary>Refuses new parts for 2 s, unless a part is stale: then the locks would not drain anyway.</summary>

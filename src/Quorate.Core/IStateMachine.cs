@@ -16,15 +16,18 @@ public readonly ref struct CommittedCommand
         Voters = voters.IsDefault ? [] : voters;
     }
 
-    /// <summary>The entry it came in. Several commands may share one entry.</summary>
+    /// <summary>The index of the entry that carries the command. Several commands may share one entry.</summary>
     public LogIndex Index { get; }
 
-    /// <summary>The agreed time at which the leader made the entry. It goes back if the clocks were ahead.</summary>
+    /// <summary>
+    /// The agreed time at which the leader created the entry. It can move backward if the clocks were ahead.
+    /// </summary>
     public HybridTime StampedAt { get; }
 
     /// <summary>
-    /// The shard's clock when the leader made the entry: milliseconds that leaders have measured, each for the time it led, with
-    /// no wall clock. Never goes back. It counts no time twice, so it is never faster than real time but for clock drift.
+    /// The shard's monotonic clock when the leader created the entry. It is the sum of the milliseconds that each
+    /// leader measured during its own leadership, and uses no wall clock. No interval counts twice, so it runs no
+    /// faster than real time, apart from clock drift.
     /// </summary>
     public long Clock { get; }
 
@@ -32,15 +35,16 @@ public readonly ref struct CommittedCommand
     public ReadOnlySpan<byte> Payload { get; }
 
     /// <summary>
-    /// Keys that may be written at once, about: a command that writes more, and is alone in its entry, may be done in steps; see <see cref="IStateMachine.IsUnfinished"/>.
-    /// <see cref="int.MaxValue"/>: it must be done at once. Another number on each replica.
+    /// The approximate number of keys to write in one step. A command that writes more, and is alone in its entry, may
+    /// run in steps (see <see cref="IStateMachine.IsUnfinished"/>). The value may differ between replicas.
+    /// <see cref="int.MaxValue"/> means that the command must complete in one step.
     /// </summary>
     public int MostAtOnce { get; init; } = int.MaxValue;
 
     /// <summary>
-    /// True if somebody on this node waits for the reply. If not, it is remembered only if it is short, in case that the command comes again: the machine need not
-    /// make one of more than <see cref="ShortReplyBytes"/>, and leaves it empty then. So what members hold and read for an answer is the asker's alone, and none is
-    /// made when the log is replayed.
+    /// True if a caller on this node waits for the reply. Otherwise the host keeps only a short reply, to answer a
+    /// retry, so the machine may leave a reply empty if it would exceed <see cref="ShortReplyBytes"/>. Only the
+    /// requesting member then pays for a large reply, and log replay builds none.
     /// </summary>
     public bool IsAwaited { get; init; } = true;
 
@@ -52,46 +56,61 @@ public readonly ref struct CommittedCommand
     /// <summary>Lets the machine apply the command in steps; null if it must be applied at once.</summary>
     public ICommandSteps? Steps { get; init; }
 
-    /// <summary>Longest reply that is made though nobody waits for it.</summary>
+    /// <summary>The maximum size of a reply that the machine must build even if no caller waits for it.</summary>
     public const int ShortReplyBytes = 512;
 
-    /// <summary>What all members of the group could do when the entry was made; see <see cref="FeatureLevel"/>. The same for every replica.</summary>
+    /// <summary>
+    /// The <see cref="FeatureLevel"/> that all members of the group supported when the entry was created. It is the
+    /// same on every replica.
+    /// </summary>
     public int Level { get; init; } = FeatureLevel.Newest;
 
-    /// <summary>The shard's voters as of the entry, in order of their ids; of a joint membership those to come. The same for every replica.</summary>
+    /// <summary>
+    /// The shard's voters as of the entry, sorted by id. In joint consensus, the incoming voters. They are the same on
+    /// every replica.
+    /// </summary>
     public ImmutableArray<ReplicaPlace> Voters { get; }
 }
 
 /// <summary>
-/// What a shard's log is applied to. Equal states and equal commands give equal states and replies, on every node and in
-/// every build: no clock, no randomness, no I/O but the store. All its state is in the store; what it keeps in memory
-/// can be read back by <see cref="Open"/>.
+/// The replicated state machine to which a shard's log is applied. It must be deterministic: the same state and command
+/// produce the same state and reply on every node and in every build. It uses no clock, randomness or I/O except the
+/// store. All its state is in the store, and <see cref="Open"/> rebuilds what it keeps in memory.
 /// </summary>
 /// <remarks>
-/// No command of a machine begins with 0, and no key: those are the host's. Whatever takes a command but <see cref="Apply"/> is asked about the host's too.
+/// Commands and keys that begin with byte 0 are reserved for the host. Every method that takes a command, except
+/// <see cref="Apply"/>, also receives the host's commands.
 /// </remarks>
 public interface IStateMachine
 {
     /// <summary>
-    /// Says which keys of its keyspace the shard had when it was made. Called before all else, if these are not all: the machine refuses others where it applies their commands. If the state
-    /// says that it has fewer by now, that counts.
+    /// Sets the slots that the shard owned when it was created. The host calls it first, unless the shard has the whole
+    /// keyspace. The machine rejects commands for other slots when it applies them. If its stored state records fewer
+    /// slots after a split, that record takes precedence.
     /// </summary>
     void Hold(SlotRange slots)
     {
     }
 
-    /// <summary>Reads what it keeps in memory. Called before the first command, and again after a snapshot replaced the store.</summary>
+    /// <summary>
+    /// Loads the in-memory state from the store. The host calls it before the first command, and again after a snapshot
+    /// has replaced the store.
+    /// </summary>
     void Open(IStoreReader store);
 
-    /// <summary>Applies one command. A refusal is a reply, never an exception: every replica must come to it alike.</summary>
-    /// <param name="command">The command. A payload this machine cannot read gets a refusal as its reply.</param>
-    /// <param name="store">Reads and writes; read-your-writes within and across commands.</param>
-    /// <param name="reply">Empty; the machine writes its reply, which goes back to whoever proposed.</param>
+    /// <summary>
+    /// Applies one command. A rejection is a reply, never an exception, because every replica must reach the same
+    /// result.
+    /// </summary>
+    /// <param name="command">The command. The machine replies with a rejection if it cannot decode the payload.</param>
+    /// <param name="store">The shard's state. Reads see all earlier writes, including those of this command.</param>
+    /// <param name="reply">An empty buffer for the reply, which the host returns to the proposer.</param>
     void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply);
 
     /// <summary>
-    /// True if the last command was alone and is not done: its replica goes on living, and calls <see cref="Apply"/> with it again, until it is. Each step is published,
-    /// and the machine finds in the store how far it has come, after a crash too. So a command may be as large as it likes, and memory is not.
+    /// True if the last command was alone in its entry and is not complete. The replica keeps running, and calls
+    /// <see cref="Apply"/> with the same command until it completes. Each step is published, and the machine keeps its
+    /// progress in the store, so it survives a crash. A command of any size thus needs only bounded memory.
     /// </summary>
     bool IsUnfinished => false;
 
@@ -102,24 +121,32 @@ public interface IStateMachine
     /// </summary>
     long ReplyBytes => 0;
 
-    /// <summary>True if a leader should give the command an entry of its own, since it may take steps.</summary>
+    /// <summary>
+    /// True if the leader should put the command into an entry of its own, because it may run in steps.
+    /// </summary>
     bool StandsAlone(ReadOnlySpan<byte> command) => false;
 
     /// <summary>
-    /// Tells the store what <see cref="Apply"/> will look up for a command that is not committed yet: then the disk works while the
-    /// log is synced, for all commands at once. Changes nothing, and may tell nothing.
+    /// Prefetches the keys that <see cref="Apply"/> will read for a command that is not yet committed. The disk reads
+    /// of all such commands then overlap with the log's fsync. It changes no state, and may do nothing.
     /// </summary>
     void PrefetchFor(ReadOnlySpan<byte> command, IStoreWriter store)
     {
     }
 
-    /// <summary>Gives back memory that it can do without, above all what it shares with others: nothing is asked of it for a while, or ever again.</summary>
+    /// <summary>
+    /// Releases memory that the machine does not need, especially memory shared with other machines. The host calls it
+    /// when the replica becomes idle or closes.
+    /// </summary>
     void Rest()
     {
     }
 
-    /// <summary>What is at stake if this command is refused for now. Asked on any node before the command is in the log; reads no state.</summary>
-    /// <param name="command">The command; one that this machine cannot read is ordinary.</param>
+    /// <summary>
+    /// Classifies a command for admission control. Any node may call it before the command is in the log. Reads no
+    /// state.
+    /// </summary>
+    /// <param name="command">The command. One that the machine cannot decode is ordinary.</param>
     CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) => CommandUrgency.Ordinary;
 
     /// <summary>True if the machine's protocol enforces the quota by an alarm, so the host does not.</summary>
@@ -128,31 +155,33 @@ public interface IStateMachine
     /// <summary>True if the host refuses this command while the keyspace is over its quota. Reads no state.</summary>
     bool NeedsQuota(ReadOnlySpan<byte> command) => UrgencyOf(command) == CommandUrgency.Ordinary;
 
-    /// <summary>As <see cref="IClusterMachine.ChangesMembers"/>; false for a machine that is none.</summary>
+    /// <summary>See <see cref="IClusterMachine.ChangesMembers"/>. False for any other machine.</summary>
     bool ChangesMembers(ReadOnlySpan<byte> command) => this is IClusterMachine cluster && cluster.ChangesMembers(command);
 
-    /// <summary>As <see cref="IClusterMachine.JudgeMembers"/>; null from a machine that is none.</summary>
+    /// <summary>See <see cref="IClusterMachine.JudgeMembers"/>. Null for any other machine.</summary>
     MemberVerdict? JudgeMembers(ReadOnlySpan<byte> command, ImmutableArray<MemberFact> members, NodeId fresh, IStoreReader store) =>
         (this as IClusterMachine)?.JudgeMembers(command, members, fresh, store);
 
     /// <summary>
-    /// When the machine has something to do by itself, as a time of the shard's clock; null if never. It may be too early, never
-    /// too late. Any replica may lead next, so each knows it; it changes with <see cref="Open"/>, <see cref="Apply"/>,
-    /// <see cref="NoteTime"/> and <see cref="ApplyTimer(LogIndex, long, int, IStoreWriter)"/> only.
+    /// The time of the machine's next timer on the shard's clock, or null. It may be too early, but never too late.
+    /// Every replica tracks it, because any may become leader. Only <see cref="Open"/>, <see cref="Apply"/>,
+    /// <see cref="NoteTime"/> and <see cref="ApplyTimer(LogIndex, long, int, IStoreWriter)"/> change it.
     /// </summary>
     long? NextDeadline => null;
 
-    /// <summary>What frees the rows that expire without a deadline. The log names each by its place here.</summary>
+    /// <summary>
+    /// The cleanups that delete expired rows without a deadline. The log identifies each by its index in this list.
+    /// </summary>
     ImmutableArray<Cleanup> Cleanups => [];
 
     /// <summary>
-    /// Gives both times of an entry to a machine whose deadlines are dates. The host calls it for every entry, after
-    /// the commands and before the timer.
+    /// Passes an entry's clock and timestamp to a machine whose deadlines are wall-clock times. The host calls it for
+    /// every entry, after the commands and before the timer.
     /// </summary>
     /// <param name="clock">As <see cref="CommittedCommand.Clock"/>.</param>
     /// <param name="stamp">As <see cref="CommittedCommand.StampedAt"/>.</param>
     /// <param name="level">As <see cref="CommittedCommand.Level"/>.</param>
-    /// <param name="store">Reads and writes.</param>
+    /// <param name="store">The shard's state.</param>
     void NoteTime(long clock, HybridTime stamp, int level, IStoreWriter store)
     {
     }
@@ -160,72 +189,83 @@ public interface IStateMachine
     /// <summary>True if a leader must propose a <see cref="ReachNotice"/> when it may have lost a member.</summary>
     bool WatchesMembers => false;
 
-    /// <summary>Returns the command that says that all but these members may have failed. Reads no state.</summary>
+    /// <summary>Returns the command that reports that all members but these may have failed. Reads no state.</summary>
     ReadOnlyMemory<byte> ReachNotice(IEnumerable<NodeId> reachable) => default;
 
     /// <summary>True if leaders must record outages in the log, for <see cref="NoteOutage"/>.</summary>
     bool CountsOutages => false;
 
     /// <summary>
-    /// Says that the shard's clock has stood still: without a leader, during a pause, or since a backup. The host calls
-    /// it before the next command.
+    /// Reports that the shard's clock stood still, because there was no leader, the shard was paused, or it was
+    /// restored from a backup. The host calls it before the next command.
     /// </summary>
     /// <param name="clock">As <see cref="CommittedCommand.Clock"/>.</param>
     /// <param name="now">The Unix time in milliseconds.</param>
-    /// <param name="maxMilliseconds">The outage was no longer than this.</param>
-    /// <param name="store">Reads and writes.</param>
+    /// <param name="maxMilliseconds">An upper bound on the length of the outage.</param>
+    /// <param name="store">The shard's state.</param>
     void NoteOutage(long clock, long now, long maxMilliseconds, IStoreWriter store)
     {
     }
 
     /// <summary>
-    /// Does what was due, or the first part of it: as a command, a step of every replica at the same place of the log. The host
-    /// sends one some time after <see cref="NextDeadline"/> has come, and the next as long as that is not later.
+    /// Runs the timers that are due, or the first part of them. Like a command, it runs on every replica at the same
+    /// log position. The host proposes it some time after <see cref="NextDeadline"/>, and repeats it while that
+    /// deadline is in the past.
     /// </summary>
-    /// <param name="index">The entry it came in, after the commands of that entry.</param>
-    /// <param name="due">All that was to be done by this time of the shard's clock is due, and nothing else.</param>
+    /// <param name="index">The entry that carries it. It runs after that entry's commands.</param>
+    /// <param name="due">Exactly the timers up to this time of the shard's clock are due.</param>
     /// <param name="level">As <see cref="CommittedCommand.Level"/>.</param>
-    /// <param name="store">Reads and writes.</param>
+    /// <param name="store">The shard's state.</param>
     void ApplyTimer(LogIndex index, long due, int level, IStoreWriter store) => ApplyTimer(index, due, store);
 
-    /// <summary>The same, for a machine that does the same at every level.</summary>
+    /// <summary>The overload for a machine whose timers do not depend on the feature level.</summary>
     void ApplyTimer(LogIndex index, long due, IStoreWriter store)
     {
     }
 
-    /// <summary>As <see cref="IClusterMachine.Keyspaces"/>; none in a machine that is none.</summary>
+    /// <summary>See <see cref="IClusterMachine.Keyspaces"/>. Empty for any other machine.</summary>
     KeyspaceList Keyspaces => (this as IClusterMachine)?.Keyspaces ?? KeyspaceList.Empty;
 
     /// <summary>
-    /// The copy of the cluster's users that it has applied. While the cluster is locked, the host serves a keyspace
-    /// only if this says so too.
+    /// The version of the cluster's users that this machine has applied. While the cluster is locked, the host serves a
+    /// keyspace only if this mark is locked too.
     /// </summary>
     AccessMark Access => AccessMark.None;
 
-    /// <summary>True for a command that brings the cluster's users or its lock. Reads no state.</summary>
+    /// <summary>True for a command that updates the copy of the cluster's users or its lock. Reads no state.</summary>
     bool ChangesAccess(ReadOnlySpan<byte> command) => false;
 
-    /// <summary>Writes what it kept back while it applied several commands. Called before their effects are published.</summary>
+    /// <summary>
+    /// Writes the changes that the machine buffered across several commands. The host calls it before it publishes
+    /// their effects.
+    /// </summary>
     void Finish(IStoreWriter store);
 
-    /// <summary>How many leading bytes of a key go into the filters of files; see <see cref="IStoreReader.TryGetFirst"/>.</summary>
+    /// <summary>
+    /// The number of leading bytes of a key that go into the tables' filters. See
+    /// <see cref="IStoreReader.TryGetFirst"/>.
+    /// </summary>
     int FilterPrefixLength(ReadOnlySpan<byte> key);
 
     /// <summary>
-    /// True if of the keys under one filter prefix each is written only once, and one written later sorts before those written earlier.
-    /// What memory holds of a prefix then comes before all that files hold, and <see cref="IStoreReader.TryGetFirst"/> need not ask them.
+    /// True if each key under one filter prefix is written only once, and newer keys sort before older ones. A prefix's
+    /// keys in a memtable then precede all its keys in tables, so <see cref="IStoreReader.TryGetFirst"/> can skip the
+    /// tables.
     /// </summary>
     bool SortsNewestFirst => false;
 
     /// <summary>
-    /// Only asked if <see cref="SortsNewestFirst"/>: when a key was written, as a number that grows; 0 if the key does not tell. Under one filter prefix all keys tell or none does, and the one with the greater number sorts
-    /// first: so <see cref="IStoreReader.TryGetFirst"/> need not ask files in which all is older than what it has found.
+    /// Returns a number that increases with the time at which a key was written, or 0 if the key does not encode one.
+    /// It is used only if <see cref="SortsNewestFirst"/> is true. Under one filter prefix, either all keys have a
+    /// number or none, and higher numbers sort first. <see cref="IStoreReader.TryGetFirst"/> can thus skip tables that
+    /// are older than its best match.
     /// </summary>
     ulong WrittenAt(ReadOnlySpan<byte> key) => 0;
 
     /// <summary>
-    /// True if the key's value is large, seldom changed and read little: it is then written to files once, and merges move only its place. The key alone decides, and always alike. Builds that do
-    /// not know such files cannot open the store: only for machines that they do not know either.
+    /// True if the key's value is large, and rarely changed or read. The engine then writes it to a value file once,
+    /// and compactions move only a reference. The result must depend on the key alone, and never change. Builds without
+    /// value files cannot open such a store, so only machines that those builds lack may use this.
     /// </summary>
     bool IsBulk(ReadOnlySpan<byte> key) => false;
 
@@ -235,40 +275,45 @@ public interface IStateMachine
     /// </summary>
     int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => null;
 
-    /// <summary>Says which records a compaction may drop, or null to keep all. Called when a compaction starts.</summary>
-    /// <param name="store">The store as of now; read what is needed before returning.</param>
+    /// <summary>
+    /// Creates the filter that selects the records a compaction may drop, or returns null to keep all. The engine calls
+    /// it when a compaction starts.
+    /// </summary>
+    /// <param name="store">The current state. It is valid only during this call.</param>
     ICompactionFilter? CreateCompactionFilter(IStoreReader store);
 
     /// <summary>
-    /// A count that grows by about one with each record that compaction filters may drop from now on; never goes back. By it the host
-    /// tells when files are worth rewriting.
+    /// A counter that increases by about one for each record that becomes garbage for compaction filters. It never
+    /// decreases. The host uses it to decide when a compaction is worthwhile.
     /// </summary>
     long Forgotten => 0;
 
-    /// <summary>What it has done so far; see <see cref="OperationCounts"/>.</summary>
+    /// <summary>The machine's operation counters.</summary>
     OperationCounts Operations => default;
 
-    /// <summary>The number by which its clients know the state as of the last command; 0 if they know none.</summary>
+    /// <summary>The client-visible revision after the last command, or 0 if the protocol has no revisions.</summary>
     long Revision => 0;
 
     /// <summary>
-    /// What replicas of this machine are compared by: hashes that are equal if they have applied the same entries, whatever their files look like. By default of all
-    /// records that <see cref="CreateCompactionFilter"/> would keep.
+    /// Creates the hasher for consistency checks. Replicas that have applied the same entries get the same hash,
+    /// whatever their file layout. The default hashes all records that <see cref="CreateCompactionFilter"/> would keep.
     /// </summary>
     IStateHasher NewHasher() => new RecordHasher(CreateCompactionFilter);
 
     /// <summary>
-    /// Replicas were compared, and no majority has the same state: nobody can tell whose is right. A step of every replica at the same place of the log; called before
-    /// <see cref="Finish"/>, as after a command.
+    /// Reports that a consistency check found no majority with the same state, so the correct state is unknown. Every
+    /// replica calls it at the same log position, before <see cref="Finish"/>.
     /// </summary>
     void MarkDiverged(IStoreWriter store)
     {
     }
 
-    /// <summary>How a running shard of this machine is filled from a dump; null if it cannot be.</summary>
+    /// <summary>
+    /// The rules for restoring a dump into a running shard, or null if the machine does not support that.
+    /// </summary>
     IRestoreRules? Restore => null;
 
-    /// <summary>Its share of transactions that span shards; null if it takes no part in them.</summary>
+    /// <summary>The machine's part in cross-shard transactions, or null if it does not support them.</summary>
     IShardTransactions? Transactions => null;
 
     /// <summary>
@@ -277,36 +322,48 @@ public interface IStateMachine
     /// </summary>
     bool IsInTurn(ReadOnlySpan<byte> command, IOtherShards others) => true;
 
-    /// <summary>How members that do not all have <see cref="FeatureLevel.HostChecks"/> compare replicas; null if they cannot.</summary>
+    /// <summary>
+    /// The consistency checks to use below <see cref="FeatureLevel.HostChecks"/>, or null if there are none.
+    /// </summary>
     IOldChecks? OldChecks => null;
 }
 
-/// <summary>Drops records that no reader can ask for any more. Sees each merged key once, in order; one use, any thread.</summary>
+/// <summary>
+/// Drops records that no reader can request any more. It sees each merged key once, in order. An instance serves one
+/// compaction, on any thread.
+/// </summary>
 public interface ICompactionFilter
 {
     /// <summary>True to keep the record.</summary>
-    /// <param name="key">Greater than the key before.</param>
+    /// <param name="key">The key, which is greater than the previous one.</param>
     /// <param name="value">Its newest value, or only the <see cref="ValueHead"/> if it is in a value file.</param>
     /// <param name="isBottommost">
-    /// True only if every older record under the key's filter prefix (<see cref="IStateMachine.FilterPrefixLength"/>) takes part
-    /// in this compaction. No older file in the range of its keys is not enough: a tombstone of a machine hides records that
-    /// sort after it, and these may lie behind the last key of the compaction, in the next file of the level or in an older one.
+    /// True only if the compaction includes every older record under the key's filter prefix
+    /// (<see cref="IStateMachine.FilterPrefixLength"/>). It is not enough that no older table overlaps the compaction's
+    /// key range. A machine's tombstone hides records that sort after it, and those may lie beyond that range, in the
+    /// next table of the level or in an older one.
     /// </param>
     bool Keep(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isBottommost);
 }
 
-/// <summary>Under which shortages a command is still taken.</summary>
+/// <summary>Whether a command is still admitted when resources are short.</summary>
 public enum CommandUrgency
 {
-    /// <summary>Refused while the disk is nearly full, and while the store is behind with its work.</summary>
+    /// <summary>
+    /// Rejected while the disk is nearly full, and while the storage engine is behind with its background work.
+    /// </summary>
     Ordinary,
 
-    /// <summary>Gives back space, or takes next to none and ends what others wait for: taken while the disk is nearly full, from the reserve that is kept for it.</summary>
+    /// <summary>
+    /// Frees space, or needs almost none and completes work that others wait for. It is admitted while the disk is
+    /// nearly full, and uses the reserved space.
+    /// </summary>
     FreesSpace,
 
     /// <summary>
-    /// Moves a deadline, and hardly needs space: taken while the disk is nearly full and while the store is behind. A machine's
-    /// time goes on meanwhile, so what its owners hold on to would end although they ask in time.
+    /// Extends a deadline, such as a lease's, and needs almost no space. It is admitted while the disk is nearly full
+    /// or the engine is behind. The machine's clock keeps running then, so a lease would otherwise expire although its
+    /// owner renewed it in time.
     /// </summary>
     MovesDeadline,
 }

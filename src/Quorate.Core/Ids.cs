@@ -1,6 +1,8 @@
 namespace Quorate.Core;
 
-/// <summary>One process that belongs to a cluster. Never reused: a node whose disk is gone returns under a new id.</summary>
+/// <summary>
+/// The id of a cluster member. It is never reused: a node that has lost its disk rejoins with a new id.
+/// </summary>
 /// <param name="Value">Any value but 0, which means "no node".</param>
 public readonly record struct NodeId(ulong Value) : IComparable<NodeId>
 {
@@ -14,7 +16,7 @@ public readonly record struct NodeId(ulong Value) : IComparable<NodeId>
     public override string ToString() => $"member {Value:x}";
 }
 
-/// <summary>Identity of a cluster, the same on all its nodes; peers of another cluster are refused.</summary>
+/// <summary>The id of a cluster, which all its nodes share. A node rejects peers from another cluster.</summary>
 /// <param name="Value">Any value but 0.</param>
 public readonly record struct ClusterId(ulong Value)
 {
@@ -22,14 +24,20 @@ public readonly record struct ClusterId(ulong Value)
     public override string ToString() => $"cluster {Value:x}";
 }
 
-/// <summary>One Raft group and the keys it holds.</summary>
+/// <summary>The id of a shard: one Raft group and the keys that it stores.</summary>
 /// <param name="Value">Any value but 0.</param>
 public readonly record struct ShardId(ulong Value) : IComparable<ShardId>
 {
-    /// <summary>The one that every cluster has: it holds the keyspace <c>default</c>, the list of the others, and the records of members.</summary>
+    /// <summary>
+    /// The shard that every cluster has. It stores the keyspace <c>default</c>, and also the member and keyspace
+    /// records until they move to <see cref="Cluster"/>.
+    /// </summary>
     public static readonly ShardId First = new(1);
 
-    /// <summary>The cluster's own, once there is one: it takes the list of keyspaces and the records of members over from the first. No counter of shards gets there.</summary>
+    /// <summary>
+    /// The shard for the cluster's metadata, which takes over the member and keyspace records from <see cref="First"/>.
+    /// Ordinary shard ids never get this high.
+    /// </summary>
     public static readonly ShardId Cluster = new(1UL << 40);
 
     /// <inheritdoc/>
@@ -39,11 +47,13 @@ public readonly record struct ShardId(ulong Value) : IComparable<ShardId>
     public override string ToString() => $"shard {Value}";
 }
 
-/// <summary>A shard's copy on a node. Never reused within a shard, so that an old vote can never count for a new copy.</summary>
-/// <param name="Value">Any value but 0, which means "nobody".</param>
+/// <summary>
+/// The id of a replica of a shard. It is never reused within the shard, so an old vote cannot count for a new replica.
+/// </summary>
+/// <param name="Value">Any value but 0, which means "no replica".</param>
 public readonly record struct ReplicaId(ulong Value) : IComparable<ReplicaId>
 {
-    /// <summary>Nobody: no vote was given, no leader is known.</summary>
+    /// <summary>No replica: no vote was cast, or no leader is known.</summary>
     public static readonly ReplicaId None;
 
     /// <summary>True for <see cref="None"/>.</summary>
@@ -97,7 +107,7 @@ public readonly record struct Term(ulong Value) : IComparable<Term>
     public override string ToString() => $"{Value}";
 }
 
-/// <summary>Position in a shard's log. The first entry has 1; 0 is the empty log.</summary>
+/// <summary>An index in a shard's log. The first entry has index 1, and 0 is the position before it.</summary>
 /// <param name="Value">Entries are numbered without gaps.</param>
 public readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>
 {
@@ -122,7 +132,7 @@ public readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>
     /// <summary>Moves forward by a count of entries.</summary>
     public static LogIndex operator +(LogIndex index, int count) => new(checked(index.Value + (ulong)count));
 
-    /// <summary>Entries between two indexes; the left one must not be smaller.</summary>
+    /// <summary>The distance between two indexes. The left one must not be smaller.</summary>
     public static long operator -(LogIndex left, LogIndex right) => checked((long)(left.Value - right.Value));
 
     /// <summary>Orders by value.</summary>

@@ -6,19 +6,21 @@ namespace Quorate.Core;
 /// <summary>A bug in this program. The node must stop: its state can no longer be trusted.</summary>
 public sealed class InvariantException : Exception
 {
-    /// <summary>Creates the exception with the fact that broke and the values that disagree.</summary>
+    /// <summary>Creates the exception with the violated condition and the values involved.</summary>
     public InvariantException(string message)
         : base(message)
     {
     }
 }
 
-/// <summary>Checks that stay on in release builds. A failure is a bug in this program, never bad input.</summary>
+/// <summary>
+/// Assertions that stay enabled in release builds. A failure is a bug in this program, never bad input.
+/// </summary>
 public static class Invariant
 {
     /// <summary>Throws <see cref="InvariantException"/> unless <paramref name="condition"/> holds.</summary>
-    /// <param name="condition">What must be true. Its source text becomes part of the message.</param>
-    /// <param name="message">Names the values that disagree. Built only on failure, so it may be expensive.</param>
+    /// <param name="condition">The invariant. Its source text becomes part of the message.</param>
+    /// <param name="message">The values involved. It is built only on failure, so it may be expensive.</param>
     /// <param name="expression">Filled in by the compiler.</param>
     public static void Holds(
         [DoesNotReturnIf(false)] bool condition,
@@ -28,14 +30,16 @@ public static class Invariant
         if (!condition) { Fail(expression, message.Text()); }
     }
 
-    /// <summary>For the branch that no value can reach: <c>throw Invariant.Unreachable(value)</c>.</summary>
+    /// <summary>Creates the exception for an unreachable branch: <c>throw Invariant.Unreachable(value)</c>.</summary>
     public static InvariantException Unreachable(object? value) => new($"unreachable: {value}");
 
     [DoesNotReturn]
     private static void Fail(string expression, string text) => throw new InvariantException($"{expression}: {text}");
 }
 
-/// <summary>The message of a failed invariant. Holes are evaluated only if the condition is false.</summary>
+/// <summary>
+/// The message of a failed invariant. Its interpolations are evaluated only if the condition is false.
+/// </summary>
 [InterpolatedStringHandler]
 public ref struct FailureMessage
 {

@@ -1,8 +1,7 @@
 namespace Quorate.Core;
 
 /// <summary>
-/// What the clients of a keyspace may use. Each member applies the limits by itself, to the clients that are connected
-/// to it.
+/// The resource limits for a keyspace's clients. Each member enforces them independently, for its own connections.
 /// </summary>
 /// <param name="Connections">The maximum number of open connections; 0 for no limit.</param>
 /// <param name="RequestsPerSecond">The maximum rate of requests; 0 for no limit.</param>

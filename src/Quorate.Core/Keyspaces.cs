@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 
 namespace Quorate.Core;
 
-/// <summary>One replica of a shard, and where it lives.</summary>
+/// <summary>A replica of a shard and its node.</summary>
 /// <param name="Replica">Its id in the group.</param>
 /// <param name="Node">The node that holds it.</param>
 public readonly record struct ReplicaPlace(ReplicaId Replica, NodeId Node);
 
-/// <summary>The restore that fills a keyspace, or has filled it.</summary>
+/// <summary>The restore that is filling a keyspace, or has filled it.</summary>
 /// <param name="Id">Chosen by the client for one attempt; never 0.</param>
 /// <param name="Source">The client's name for the backup, by which a repeated restore skips finished keyspaces.</param>
 public sealed record KeyspaceRestore(ulong Id, ulong Source)
@@ -19,21 +19,24 @@ public sealed record KeyspaceRestore(ulong Id, ulong Source)
     public bool IsDone { get; init; }
 }
 
-/// <summary>A named store of its own: one shard, hence one Raft group with its own log, revisions and leases; or several, among which its keys are spread.</summary>
-/// <param name="Name">Unique among those that are there; may be given again after a deletion.</param>
-/// <param name="Shard">Never given to another keyspace, not even after a deletion. Of several, the first.</param>
-/// <param name="Machine">Id of its state machine in the catalog.</param>
-/// <param name="Voters">Each group's first voters, the same for everybody who creates it.</param>
-/// <param name="QuotaBytes">Most bytes it is to hold on each node; 0: no limit of its own.</param>
+/// <summary>
+/// A named, independent store. It has one shard, which is a Raft group with its own log, revisions and leases, or
+/// several shards that divide its keys.
+/// </summary>
+/// <param name="Name">Unique among existing keyspaces. It may be reused after a deletion.</param>
+/// <param name="Shard">Its first or only shard. The id is never reused, even after a deletion.</param>
+/// <param name="Machine">The id of its state machine in the catalog.</param>
+/// <param name="Voters">The initial voters of each shard, which are the same on every node that creates it.</param>
+/// <param name="QuotaBytes">Its maximum size on each node, or 0 if it has no quota of its own.</param>
 public sealed record Keyspace(string Name, ShardId Shard, int Machine, ImmutableArray<ReplicaPlace> Voters, long QuotaBytes)
 {
-    /// <summary>Its groups, in the order of their slots, if it is spread over several. Default: none, one group has all keys.</summary>
+    /// <summary>Its shards in slot order, if it is sharded. Default: empty, so one shard has all keys.</summary>
     public ImmutableArray<KeyspaceGroup> Groups { get; init; } = [];
 
     /// <summary>The shards that store its large values as files, oldest first. Default: none.</summary>
     public ImmutableArray<KeyspaceVolume> Volumes { get; init; } = [];
 
-    /// <summary>The code of the volumes for its large values. Default: all volumes are replicated.</summary>
+    /// <summary>The erasure code of its volumes. Default: none, so all volumes are replicated.</summary>
     public ErasureScheme Erasure { get; init; }
 
     /// <summary>
@@ -42,7 +45,9 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// </summary>
     public ImmutableArray<KeyspaceSite> Sites { get; init; } = [];
 
-    /// <summary>Starts at 1, and rises whenever a site comes or goes, or <see cref="Quorums"/> change.</summary>
+    /// <summary>
+    /// Starts at 1, and increases whenever a site is added or removed, or <see cref="Quorums"/> change.
+    /// </summary>
     public ulong SitesVersion { get; init; }
 
     /// <summary>The default W and R, if it has sites.</summary>
@@ -57,16 +62,18 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// <summary>The restore that created it; null if it was created empty.</summary>
     public KeyspaceRestore? Restore { get; init; }
 
-    /// <summary>True while a restore fills it. It has its shards and holds its name, but no client finds it.</summary>
+    /// <summary>
+    /// True while a restore fills it. It has its shards and reserves its name, but clients cannot see it.
+    /// </summary>
     public bool IsRestoring => Restore is { IsDone: false };
 
-    /// <summary>True if its keys are spread over several groups.</summary>
+    /// <summary>True if the keyspace is sharded.</summary>
     public bool IsSpread => !Groups.IsEmpty;
 
-    /// <summary>The splits of its groups, oldest first. One at a time is under way: the last.</summary>
+    /// <summary>The splits of its shards, oldest first. Only the last one can be in progress.</summary>
     public ImmutableArray<GroupSplit> Splits { get; init; } = [];
 
-    /// <summary>When it splits its shards by itself, if it is sharded. Default: never.</summary>
+    /// <summary>The thresholds for automatic splits, if it is sharded. Default: no automatic splits.</summary>
     public SplitPolicy AutoSplit { get; init; }
 
     /// <summary>The number of shards to which it is growing at an operator's request; 0 if it is not.</summary>
@@ -75,20 +82,22 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// <summary>The last reported <see cref="ISplitMachine.ConvertedPercent"/>, while it is growing.</summary>
     public int ConvertedPercent { get; init; }
 
-    /// <summary>How many members recoveries had given up before its conversion; otherwise 0.</summary>
+    /// <summary>
+    /// The number of members that recoveries had declared lost before it became sharded; otherwise 0.
+    /// </summary>
     public int GivenUpBeforeSharding { get; init; }
 
     /// <summary>True if it began with one shard, and has been split since.</summary>
     public bool IsConverted =>
         IsSpread && Groups.Length == Splits.Count(static split => split.Stage != SplitStage.Begun) + 1;
 
-    /// <summary>The split that is under way; null if none is.</summary>
+    /// <summary>The split in progress, or null.</summary>
     public GroupSplit? Splitting => Splits is [.., { Stage: not SplitStage.Done } last] ? last : null;
 
-    /// <summary>All of its shards that have slots, in their order.</summary>
+    /// <summary>Its shards that own slots, in slot order.</summary>
     public IEnumerable<ShardId> Shards => IsSpread ? Groups.Select(static group => group.Shard) : [Shard];
 
-    /// <summary>The same, the one that a split is about to make, its sites and its volumes.</summary>
+    /// <summary><see cref="Shards"/>, plus the child of a pending split, its sites and its volumes.</summary>
     public IEnumerable<ShardId> AllShards =>
         Volumes.IsEmpty ? KeyShards : KeyShards.Concat(Volumes.Select(static volume => volume.Shard));
 
@@ -101,7 +110,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// <summary>The shards that each have all of its data; empty if there are no such shards.</summary>
     public IEnumerable<ShardId> RedundantShards => ShardsWhere(static role => role.IsRedundant);
 
-    /// <summary>What the shards with its clients' records have in common.</summary>
+    /// <summary>The role of the shards that store the clients' data.</summary>
     public ShardRole DataRole => HasSites ? ShardRole.Site : IsSpread ? ShardRole.Slots : ShardRole.Whole;
 
     private ShardRole FirstRole => HasSites ? ShardRole.Metadata
@@ -127,7 +136,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     public bool CanSpare(Func<ShardId, bool> isLost) =>
         RedundantShards.Count(shard => RoleOf(shard).IsFilling || isLost(shard)) < Quorums.Write;
 
-    /// <summary>The site that a shard is; null if it is none of this keyspace's sites.</summary>
+    /// <summary>Returns the site with this shard id, or null if the keyspace has none.</summary>
     public KeyspaceSite? SiteOf(ShardId shard)
     {
         foreach (KeyspaceSite site in Sites)
@@ -138,7 +147,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
         return null;
     }
 
-    /// <summary>The volume that a shard is; null if it is none of this keyspace's volumes.</summary>
+    /// <summary>Returns the volume with this shard id, or null if the keyspace has none.</summary>
     public KeyspaceVolume? VolumeOf(ShardId shard)
     {
         for ((int low, int high) = (0, Volumes.Length); low < high;)
@@ -154,10 +163,10 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// <summary>The id of the state machine of one of its shards.</summary>
     public int MachineOf(ShardId shard) => VolumeOf(shard)?.Machine ?? Machine;
 
-    /// <summary>The split that makes, or has made, a shard; null of those that the keyspace began with.</summary>
+    /// <summary>Returns the split that creates or created a shard, or null for the keyspace's initial shards.</summary>
     public GroupSplit? SplitInto(ShardId shard) => Splits.FirstOrDefault(split => split.Child.Shard == shard);
 
-    /// <summary>A shard's first voters, the same for everybody who creates it.</summary>
+    /// <summary>Returns a shard's initial voters, which are the same on every node that creates it.</summary>
     public ImmutableArray<ReplicaPlace> VotersOf(ShardId shard) =>
         VolumeOf(shard)?.Voters ?? SiteOf(shard)?.Voters ?? SplitInto(shard) switch
         {
@@ -166,7 +175,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
             _ => ImmutableArray<ReplicaPlace>.Empty,
         };
 
-    /// <summary>The slots that a shard had when it was made: its log begins with those.</summary>
+    /// <summary>Returns the slots that a shard owned when it was created, at the start of its log.</summary>
     public SlotRange FirstSlotsOf(ShardId shard)
     {
         if (shard == Shard && (!IsSpread || IsConverted)) { return default; }
@@ -174,7 +183,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
         return Splits.FirstOrDefault(split => split.Parent == shard) is { } first ? slots with { Last = first.Child.Slots.Last } : slots;
     }
 
-    /// <summary>The keyspace as it is once the split that has begun is done; the same object if there is none.</summary>
+    /// <summary>Returns the keyspace with its pending split applied, or this object if no split is pending.</summary>
     public Keyspace AfterSplit()
     {
         if (Splits is not [.. var before, { Stage: SplitStage.Begun } begun]) { return this; }
@@ -189,13 +198,13 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
         };
     }
 
-    /// <summary>The slots that one of its shards has.</summary>
+    /// <summary>Returns the slots that a shard owns.</summary>
     public SlotRange SlotsOf(ShardId shard) => Groups.FirstOrDefault(group => group.Shard == shard).Slots;
 
-    /// <summary>The shard that has a slot.</summary>
+    /// <summary>Returns the shard that owns a slot.</summary>
     public ShardId ShardOf(int slot) => IsSpread ? GroupOf(slot).Shard : Shard;
 
-    /// <summary>Of a spread keyspace, the group that has a slot.</summary>
+    /// <summary>Returns the shard that owns a slot, with its slot range. The keyspace must be sharded.</summary>
     public KeyspaceGroup GroupOf(int slot)
     {
         (int low, int high) = (0, Groups.Length - 1);
@@ -210,10 +219,13 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     }
 }
 
-/// <summary>The keyspaces of a cluster beside the first one, as the first one's state machine keeps them. Immutable: any thread.</summary>
+/// <summary>
+/// All keyspaces of a cluster except <c>default</c>, as the cluster's state machine stores them. It is immutable, so
+/// any thread may read it.
+/// </summary>
 public sealed class KeyspaceList
 {
-    /// <summary>None were ever made.</summary>
+    /// <summary>The list of a cluster that has never created a keyspace.</summary>
     public static readonly KeyspaceList Empty = new(new ShardId(2), []);
 
     private readonly ImmutableSortedDictionary<string, Keyspace> _byName;
@@ -221,8 +233,10 @@ public sealed class KeyspaceList
     private readonly ShardChanges _changes;
 
     /// <summary>Creates a list.</summary>
-    /// <param name="next">The shard that the next keyspace gets.</param>
-    /// <param name="keyspaces">With shards from 2 up to that.</param>
+    /// <param name="next">The next unused shard id.</param>
+    /// <param name="keyspaces">
+    /// The keyspaces, whose shard ids are at least 2 and less than <paramref name="next"/>.
+    /// </param>
     public KeyspaceList(ShardId next, IEnumerable<Keyspace> keyspaces)
     {
         Next = next;
@@ -235,10 +249,13 @@ public sealed class KeyspaceList
     private KeyspaceList(ShardId next, ImmutableSortedDictionary<string, Keyspace> byName, ImmutableSortedDictionary<ShardId, Keyspace> byShard, ShardChanges changes) =>
         (Next, _byName, _byShard, _changes) = (next, byName, byShard, changes);
 
-    /// <summary>The shard that the next keyspace gets.</summary>
+    /// <summary>The next unused shard id.</summary>
     public ShardId Next { get; }
 
-    /// <summary>Names of those whose changes are told as a topic of event streams; the first shard's may be among them.</summary>
+    /// <summary>
+    /// The names of the keyspaces that publish their changes as a Kafka topic (change data capture). They may include
+    /// <c>default</c>.
+    /// </summary>
     public ImmutableSortedSet<string> Told { get; init; } = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
     /// <summary>
@@ -254,19 +271,19 @@ public sealed class KeyspaceList
     /// <summary>True if every keyspace is closed to anonymous clients.</summary>
     public bool IsLocked => LockId % 2 == 1;
 
-    /// <summary>Those that clients can use, ordered by name.</summary>
+    /// <summary>The keyspaces that clients can use, sorted by name.</summary>
     public IEnumerable<Keyspace> All => _byName.Values.Where(static keyspace => !keyspace.IsRestoring);
 
-    /// <summary>Those that a restore is filling, ordered by name.</summary>
+    /// <summary>The keyspaces that are being restored, sorted by name.</summary>
     public IEnumerable<Keyspace> Restoring => _byName.Values.Where(static keyspace => keyspace.IsRestoring);
 
-    /// <summary>How many there are.</summary>
+    /// <summary>The number of keyspaces, including those being restored.</summary>
     public int Count => _byName.Count;
 
-    /// <summary>The shards of all of them, in order of id.</summary>
+    /// <summary>The shards of all keyspaces, sorted by id.</summary>
     public IEnumerable<ShardId> Shards => _byShard.Keys;
 
-    /// <summary>How many shards they have together.</summary>
+    /// <summary>The total number of shards.</summary>
     public int ShardCount => _byShard.Count;
 
     /// <summary>The keyspace of that name; null if there is none, or if a restore is still filling it.</summary>
@@ -278,31 +295,33 @@ public sealed class KeyspaceList
     /// <summary>The keyspace that has a shard, or null.</summary>
     public Keyspace? Find(ShardId shard) => _byShard.GetValueOrDefault(shard);
 
-    /// <summary>The role of a shard. One that the list lacks, such as the cluster's first, stands alone.</summary>
+    /// <summary>
+    /// The role of a shard. An unlisted shard, such as the cluster's first, counts as a whole keyspace.
+    /// </summary>
     public ShardRole RoleOf(ShardId shard) => Find(shard)?.RoleOf(shard) ?? ShardRole.Whole;
 
-    /// <summary>The limits of the keyspace that has a shard, also of the default one. Allocates nothing.</summary>
+    /// <summary>The limits of a shard's keyspace, which may be <c>default</c>. Does not allocate.</summary>
     public KeyspaceLimits LimitsOf(ShardId shard) =>
         Limits.IsEmpty ? KeyspaceLimits.None
         : shard == ShardId.First ? LimitsOf("default")
         : _byShard.TryGetValue(shard, out Keyspace? keyspace) ? LimitsOf(keyspace.Name)
         : KeyspaceLimits.None;
 
-    /// <summary>The limits of the keyspace of a name, also of the default one. Allocates nothing.</summary>
+    /// <summary>The limits of the named keyspace, which may be <c>default</c>. Does not allocate.</summary>
     public KeyspaceLimits LimitsOf(string name) =>
         !Limits.IsEmpty && Limits.TryGetValue(name, out KeyspaceLimits? limits) ? limits : KeyspaceLimits.None;
 
-    /// <summary>The site that a shard is, or null.</summary>
+    /// <summary>Returns the site with this shard id, or null.</summary>
     public KeyspaceSite? SiteOf(ShardId shard) => Find(shard)?.SiteOf(shard);
 
-    /// <summary>The list with a new keyspace, or with other options of one that it has.</summary>
+    /// <summary>Returns a copy in which the keyspace is added or updated.</summary>
     public KeyspaceList With(Keyspace keyspace)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         var next = new ShardId(Math.Max(Next.Value, keyspace.AllShards.Max().Value + 1));
         IEnumerable<KeyValuePair<ShardId, Keyspace>> shards = keyspace.AllShards.Select(shard => KeyValuePair.Create(shard, keyspace));
 
-        // The shard of a split that was refused, or a site that was removed.
+        // The child of a rejected split, or a removed site.
         ShardId[] gone = [.. FindAny(keyspace.Name)?.AllShards.Except(keyspace.AllShards) ?? []];
         return new(
             next, _byName.SetItem(keyspace.Name, keyspace), _byShard.RemoveRange(gone).SetItems(shards),
@@ -314,7 +333,7 @@ public sealed class KeyspaceList
         };
     }
 
-    /// <summary>The list without one of its keyspaces.</summary>
+    /// <summary>Returns a copy without the keyspace.</summary>
     public KeyspaceList Without(Keyspace keyspace)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
@@ -328,20 +347,23 @@ public sealed class KeyspaceList
         };
     }
 
-    /// <summary>The list with others whose changes are told.</summary>
+    /// <summary>Returns a copy with <see cref="Told"/> replaced.</summary>
     public KeyspaceList WithTold(ImmutableSortedSet<string> told) =>
         new(Next, _byName, _byShard, _changes) { Told = told, LockId = LockId, Limits = Limits };
 
-    /// <summary>The list with other <see cref="Limits"/>. <see cref="ChangedSince"/> does not report that.</summary>
+    /// <summary>
+    /// Returns a copy with <see cref="Limits"/> replaced. <see cref="ChangedSince"/> does not report this change.
+    /// </summary>
     public KeyspaceList WithLimits(ImmutableSortedDictionary<string, KeyspaceLimits> limits) =>
         new(Next, _byName, _byShard, _changes) { Told = Told, LockId = LockId, Limits = limits };
 
-    /// <summary>The list with another <see cref="LockId"/>.</summary>
+    /// <summary>Returns a copy with <see cref="LockId"/> replaced.</summary>
     public KeyspaceList WithLock(ulong lockId) =>
         new(Next, _byName, _byShard, _changes) { Told = Told, LockId = lockId, Limits = Limits };
 
     /// <summary>
-    /// The shards in which this list differs from one that it was made of, change by change: so who follows it need not walk all of it. Null if that is not known, or not any more.
+    /// Returns the shards that have changed since an earlier version from which this list was derived, so that the
+    /// caller need not scan the whole list. Returns null if that history is not available.
     /// </summary>
     public IReadOnlyCollection<ShardId>? ChangedSince(KeyspaceList earlier)
     {
@@ -349,6 +371,9 @@ public sealed class KeyspaceList
         return _changes.Since(earlier._changes);
     }
 
-    /// <summary>True if the shard was a keyspace's that is deleted. What is not known yet is not deleted.</summary>
+    /// <summary>
+    /// True if the shard id was assigned and has since been deleted. False for an id that this list has not yet
+    /// assigned.
+    /// </summary>
     public bool IsDeleted(ShardId shard) => shard.Value >= Empty.Next.Value && shard.Value < Next.Value && !_byShard.ContainsKey(shard);
 }

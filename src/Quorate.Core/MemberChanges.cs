@@ -2,33 +2,34 @@ using System.Collections.Immutable;
 
 namespace Quorate.Core;
 
-/// <summary>What a shard's leader knows of one of its members when a change is to be judged.</summary>
+/// <summary>The leader's view of one member, for the validation of a membership change.</summary>
 /// <param name="Node">The member.</param>
-/// <param name="IsLearner">It receives the log and has no vote.</param>
-/// <param name="IsHeard">It was heard within an election timeout, or is the leader itself.</param>
-/// <param name="IsInSync">It is heard, and holds at least nine tenths of the leader's log (etcd's measure).</param>
-/// <param name="IsLeader">It is the leader that judges.</param>
+/// <param name="IsLearner">True if it receives the log but does not vote.</param>
+/// <param name="IsHeard">True if it is the leader, or has responded within an election timeout.</param>
+/// <param name="IsInSync">True if it is reachable and has at least 90 % of the leader's log, as in etcd.</param>
+/// <param name="IsLeader">True if it is the leader that validates the change.</param>
 public readonly record struct MemberFact(NodeId Node, bool IsLearner, bool IsHeard, bool IsInSync, bool IsLeader);
 
-/// <summary>What a step makes of a member.</summary>
+/// <summary>The type of a membership step.</summary>
 public enum MemberStepKind
 {
-    /// <summary>A voter, new or a learner before.</summary>
+    /// <summary>Adds a voter, or promotes a learner.</summary>
     AddVoter,
 
-    /// <summary>A learner, new.</summary>
+    /// <summary>Adds a learner.</summary>
     AddLearner,
 
-    /// <summary>No member any more.</summary>
+    /// <summary>Removes the member.</summary>
     Remove,
 }
 
-/// <summary>One step of a change of members.</summary>
+/// <summary>One step of a membership change.</summary>
 public readonly record struct MemberStep(MemberStepKind Kind, NodeId Node);
 
-/// <summary>How a machine judges a command that asks for a change of members.</summary>
+/// <summary>A state machine's decision on a command that requests a membership change.</summary>
 /// <param name="Command">
-/// The command as it is to be replicated: completed by what was decided. If it was refused, it says so to every replica when applied.
+/// The command to replicate, with the decision added. A rejected command is replicated too, so that every replica
+/// applies the rejection.
 /// </param>
-/// <param name="Steps">What is to become of the group, in the same entry; empty if it was refused.</param>
+/// <param name="Steps">The Raft membership change for the same entry. Empty if the command was rejected.</param>
 public sealed record MemberVerdict(ReadOnlyMemory<byte> Command, ImmutableArray<MemberStep> Steps);

@@ -1,8 +1,11 @@
 namespace Quorate.Core;
 
-/// <summary>What a state machine has done on this replica since the process started: for people, and no part of its state.</summary>
-/// <param name="Puts">Keys written, those of transactions included.</param>
-/// <param name="Deletes">Deletions asked for, of a key or of a range; and keys that went with their lease.</param>
-/// <param name="Ranges">Reads within the log: those of transactions that may write.</param>
-/// <param name="Transactions">Commands that did more than one of these.</param>
+/// <summary>
+/// A state machine's operations on this replica since the process started. They are for monitoring, and are not
+/// replicated state.
+/// </summary>
+/// <param name="Puts">Keys written, including those in transactions.</param>
+/// <param name="Deletes">Requested deletions of a key or a range, plus keys deleted with their lease.</param>
+/// <param name="Ranges">Reads that go through the log, as part of a transaction that may write.</param>
+/// <param name="Transactions">Commands that contain more than one of these operations.</param>
 public readonly record struct OperationCounts(long Puts, long Deletes, long Ranges, long Transactions);

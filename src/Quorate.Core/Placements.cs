@@ -2,28 +2,30 @@ using System.Collections.Immutable;
 
 namespace Quorate.Core;
 
-/// <summary>What a replica does in its group, or is to do.</summary>
+/// <summary>A replica's actual or desired role in its Raft group.</summary>
 public enum ReplicaPart : byte
 {
-    /// <summary>Nothing: it is to leave.</summary>
+    /// <summary>The replica is to be removed.</summary>
     None = 0,
 
-    /// <summary>It gets the log and has no vote.</summary>
+    /// <summary>The replica receives the log but does not vote.</summary>
     Learner = 1,
 
-    /// <summary>It votes.</summary>
+    /// <summary>The replica votes.</summary>
     Voter = 2,
 }
 
 /// <summary>One replica of one shard on one node.</summary>
-/// <param name="Replica">Its id, given to one placement of the shard only: a replica that comes back has another one.</param>
-/// <param name="Node">Where it lives.</param>
-/// <param name="Part">What it does, or is to do.</param>
+/// <param name="Replica">
+/// The replica's id. It is never reused, so a replica that returns to a node has a new one.
+/// </param>
+/// <param name="Node">The node that hosts it.</param>
+/// <param name="Part">Its actual or desired role.</param>
 public readonly record struct Placement(ReplicaId Replica, NodeId Node, ReplicaPart Part)
 {
     private const int Bytes = 17;
 
-    /// <summary>n varuint, n x (replica u64 | node u64 | part u8).</summary>
+    /// <summary>Encodes a list: n varuint, n x (replica u64, node u64, part u8).</summary>
     public static void WriteAll(ByteWriter writer, ImmutableArray<Placement> placements)
     {
         ArgumentNullException.ThrowIfNull(writer);
@@ -36,7 +38,7 @@ public readonly record struct Placement(ReplicaId Replica, NodeId Node, ReplicaP
         }
     }
 
-    /// <summary>Reads what <see cref="WriteAll"/> wrote.</summary>
+    /// <summary>Decodes the output of <see cref="WriteAll"/>.</summary>
     public static ImmutableArray<Placement> ReadAll(ref ByteReader reader)
     {
         ImmutableArray<Placement>.Builder placements = ImmutableArray.CreateBuilder<Placement>(reader.Count(reader.Remaining / Bytes));
@@ -45,20 +47,23 @@ public readonly record struct Placement(ReplicaId Replica, NodeId Node, ReplicaP
     }
 }
 
-/// <summary>What an operator has said of a member.</summary>
+/// <summary>The mode that an operator has set for a member.</summary>
 public enum MemberMode : byte
 {
-    /// <summary>Nothing: it holds its part.</summary>
+    /// <summary>Normal operation.</summary>
     Full = 0,
 
-    /// <summary>It may be switched off for a while: it leads nothing, gets nothing new, and is not replaced.</summary>
+    /// <summary>
+    /// The member may be down for a while. It leads no shard, receives no new replicas, and its replicas are not
+    /// rebuilt elsewhere.
+    /// </summary>
     Maintenance = 1,
 
-    /// <summary>It gives away all it holds, and gets nothing new.</summary>
+    /// <summary>The member is being drained: its replicas move elsewhere, and it receives no new ones.</summary>
     Leaving = 2,
 }
 
-/// <summary>A member's part in a standby region. The numbers are stored.</summary>
+/// <summary>A member's role in a standby region. The values are stored.</summary>
 public enum StandbyRole : byte
 {
     /// <summary>It is a full member or an ordinary learner.</summary>
@@ -74,19 +79,22 @@ public enum StandbyRole : byte
     Demoting = 3,
 }
 
-/// <summary>What the cluster's map knows of a member beside its part in the cluster's own group.</summary>
+/// <summary>The placement map's attributes of a member, apart from its role in the cluster's Raft group.</summary>
 /// <param name="Node">The member.</param>
-/// <param name="Zone">Where it stands, as <c>region/rack</c>, with as many levels as there are: members whose zones begin alike may fail together. Empty: not said.</param>
-/// <param name="Weight">How much it is to hold beside the others; more than 0.</param>
+/// <param name="Zone">
+/// Its failure domain, such as <c>region/rack</c>, with any number of levels. Members whose zones share a prefix may
+/// fail together. Empty if unset.
+/// </param>
+/// <param name="Weight">Its share of the replicas, relative to other members. Greater than 0.</param>
 public sealed record MemberTraits(NodeId Node, string Zone, long Weight)
 {
-    /// <summary>Most bytes of a zone's name.</summary>
+    /// <summary>The maximum length of a zone's name, in bytes.</summary>
     public const int MostZoneBytes = 128;
 
     /// <summary>The labels with which it was last started.</summary>
     public MemberLabels Labels { get; init; }
 
-    /// <summary>Its part in a standby region.</summary>
+    /// <summary>Its role in a standby region.</summary>
     public StandbyRole Standby { get; init; }
 
     /// <summary>Its number among the standby members, from 1 and without gaps; 0 for any other member.</summary>
@@ -95,38 +103,43 @@ public sealed record MemberTraits(NodeId Node, string Zone, long Weight)
     /// <summary>True if it is a standby member now.</summary>
     public bool IsStandby => Standby is StandbyRole.Standby or StandbyRole.Promoting;
 
-    /// <summary>What an operator has said of it.</summary>
+    /// <summary>The mode that an operator has set.</summary>
     public MemberMode Mode { get; init; }
 
-    /// <summary>When its maintenance ends, by the clock of the cluster's own group, in milliseconds.</summary>
+    /// <summary>The end of its maintenance, in milliseconds on the clock of the cluster's Raft group.</summary>
     public long Until { get; init; }
 
     /// <summary>True if the first level of its zone is this region. Every member is in the empty region.</summary>
     public bool IsIn(string region) => string.IsNullOrEmpty(region) || Zone.Split('/')[0] == region;
 
-    /// <summary>What it is to do as of a time of that clock.</summary>
+    /// <summary>Returns the effective mode at a time on the same clock as <see cref="Until"/>.</summary>
     public MemberMode ModeAt(long clock) => Mode == MemberMode.Maintenance && clock >= Until ? MemberMode.Full : Mode;
 }
 
-/// <summary>What the cluster's map says of a shard.</summary>
+/// <summary>The placement map's entry for one shard.</summary>
 /// <param name="Shard">The shard.</param>
-/// <param name="Wanted">Where its replicas are to be, one a node at most, in order of id; and those that are to leave, until their group has let them go.</param>
-/// <param name="WantedAt">The map's entry that last changed what is wanted.</param>
-/// <param name="Members">Who belongs to its group, in order of id, as its leader has last reported; empty if none has.</param>
-/// <param name="MembersAt">The entry of the shard's log as of which they do.</param>
+/// <param name="Wanted">
+/// The desired replicas, at most one per node, sorted by id. It also lists replicas that are to be removed, until their
+/// group has removed them.
+/// </param>
+/// <param name="WantedAt">The index in the map's log at which <paramref name="Wanted"/> last changed.</param>
+/// <param name="Members">
+/// The actual Raft membership, sorted by id, as its leader last reported it. Empty before the first report.
+/// </param>
+/// <param name="MembersAt">The index in the shard's log to which <paramref name="Members"/> refers.</param>
 public sealed record ShardPlacements(ShardId Shard, ImmutableArray<Placement> Wanted, LogIndex WantedAt, ImmutableArray<Placement> Members, LogIndex MembersAt)
 {
-    /// <summary>How many members are to hold it. Default: 0, all.</summary>
+    /// <summary>The replication factor. Default: 0, which means a replica on every member.</summary>
     public int Copies { get; init; }
 
-    /// <summary>The label that its members should have; empty if it is not tied to one. It requires a factor.</summary>
+    /// <summary>The label that its members should have, or empty. A label requires a replication factor.</summary>
     public string Label { get; init; } = "";
 
-    /// <summary>The replica that the node is to have; null if none.</summary>
+    /// <summary>Returns the desired replica on a node, or null.</summary>
     public Placement? On(NodeId node) =>
         Wanted.Where(placement => placement.Node == node && placement.Part != ReplicaPart.None).Select(static placement => (Placement?)placement).FirstOrDefault();
 
-    /// <summary>What is wanted of a replica; null of one that is not listed, or not any more.</summary>
+    /// <summary>Returns a replica's desired role, or null if the replica is not listed.</summary>
     public ReplicaPart? PartOf(ReplicaId replica) => Wanted.Where(placement => placement.Replica == replica).Select(static placement => (ReplicaPart?)placement.Part).FirstOrDefault();
 
     /// <summary>
@@ -145,10 +158,12 @@ public sealed record ShardPlacements(ShardId Shard, ImmutableArray<Placement> Wa
     }
 }
 
-/// <summary>Where the replicas of all shards are to be. Immutable: any thread.</summary>
+/// <summary>
+/// The placement map: the desired and actual replicas of all shards. It is immutable, so any thread may read it.
+/// </summary>
 public sealed class PlacementTable
 {
-    /// <summary>Of no shard.</summary>
+    /// <summary>The table without any shard.</summary>
     public static readonly PlacementTable Empty = new(ImmutableSortedDictionary<ShardId, ShardPlacements>.Empty, ShardChanges.Begin());
 
     private readonly ImmutableSortedDictionary<ShardId, ShardPlacements> _byShard;
@@ -156,16 +171,19 @@ public sealed class PlacementTable
 
     private PlacementTable(ImmutableSortedDictionary<ShardId, ShardPlacements> byShard, ShardChanges changes) => (_byShard, _changes) = (byShard, changes);
 
-    /// <summary>Ordered by shard.</summary>
+    /// <summary>All entries, sorted by shard id.</summary>
     public IEnumerable<ShardPlacements> All => _byShard.Values;
 
-    /// <summary>What is known of members that have told, or of which an operator has said something.</summary>
+    /// <summary>The attributes of the members that have reported theirs, or that an operator has configured.</summary>
     public ImmutableSortedDictionary<NodeId, MemberTraits> Traits { get; init; } = ImmutableSortedDictionary<NodeId, MemberTraits>.Empty;
 
-    /// <summary>The next id to be given to a replica. Who has a later one, or this one, is not known yet: that it is not listed says nothing.</summary>
+    /// <summary>
+    /// The next unassigned replica id. A replica with this id or a higher one is newer than this table, so its absence
+    /// does not mean that it was removed.
+    /// </summary>
     public ReplicaId Next { get; init; }
 
-    /// <summary>What is known of a shard, or null.</summary>
+    /// <summary>Returns a shard's entry, or null.</summary>
     public ShardPlacements? Find(ShardId shard) => _byShard.GetValueOrDefault(shard);
 
     /// <summary>The standby members, in order of id.</summary>
@@ -192,7 +210,7 @@ public sealed class PlacementTable
     /// <summary>One shard of <see cref="Serving"/>, or null.</summary>
     public ShardPlacements? FindServing(ShardId shard) => Find(shard) is { } found ? ServingOf(found) : null;
 
-    /// <summary>The table with a shard, or with something else of one that it has.</summary>
+    /// <summary>Returns a copy in which the shard's entry is added or replaced.</summary>
     public PlacementTable With(ShardPlacements shard)
     {
         ArgumentNullException.ThrowIfNull(shard);
@@ -206,7 +224,7 @@ public sealed class PlacementTable
         };
     }
 
-    /// <summary>The table without a shard.</summary>
+    /// <summary>Returns a copy without the shard.</summary>
     public PlacementTable Without(ShardId shard) => new(_byShard.Remove(shard), _changes.With(shard))
     {
         Next = Next,
@@ -216,7 +234,7 @@ public sealed class PlacementTable
         SpreadsStandby = SpreadsStandby,
     };
 
-    /// <summary>The table that gives another id next.</summary>
+    /// <summary>Returns the table with <see cref="Next"/> replaced.</summary>
     public PlacementTable WithNext(ReplicaId next) => next == Next ? this : new(_byShard, _changes)
     {
         Next = next,
@@ -226,7 +244,7 @@ public sealed class PlacementTable
         SpreadsStandby = SpreadsStandby,
     };
 
-    /// <summary>The table that knows something else of members.</summary>
+    /// <summary>Returns a copy with <see cref="Traits"/> replaced.</summary>
     public PlacementTable WithTraits(ImmutableSortedDictionary<NodeId, MemberTraits> traits) => new(_byShard, _changes)
     {
         Next = Next,
@@ -239,7 +257,7 @@ public sealed class PlacementTable
     /// <summary>Which members encrypt at rest, and whether all must.</summary>
     public ClusterEncryption Encryption { get; private init; } = ClusterEncryption.None;
 
-    /// <summary>The table with another state of encryption.</summary>
+    /// <summary>Returns the table with <see cref="Encryption"/> replaced.</summary>
     public PlacementTable WithEncryption(ClusterEncryption encryption) => ReferenceEquals(encryption, Encryption)
         ? this
         : With(encryption, SpreadsStandby);
@@ -247,13 +265,15 @@ public sealed class PlacementTable
     /// <summary>False while each standby member holds every shard. See <see cref="StandbyLayout"/>.</summary>
     public bool SpreadsStandby { get; private init; }
 
-    /// <summary>The table with <see cref="SpreadsStandby"/> set.</summary>
+    /// <summary>Returns a copy with <see cref="SpreadsStandby"/> set.</summary>
     public PlacementTable WithSpreadStandby() => With(Encryption, spreadsStandby: true);
 
-    /// <summary>True if some shard has, or once had, a number of copies: then somebody has to choose who holds it.</summary>
+    /// <summary>
+    /// True if any shard has or had a replication factor, so that the planner must choose its members.
+    /// </summary>
     public bool IsChosen { get; private init; }
 
-    /// <summary>What is known of a member; what it would be if nobody had told anything.</summary>
+    /// <summary>Returns a member's attributes, or the defaults if none are recorded.</summary>
     public MemberTraits TraitsOf(NodeId node) => Traits.GetValueOrDefault(node) ?? new(node, "", Weight: 1);
 
     /// <summary>The label that a keyspace is tied to; empty if there is none.</summary>
@@ -280,12 +300,15 @@ public sealed class PlacementTable
             .SelectMany(shard => FindServing(shard)?.Wanted ?? []).Select(static placement => placement.Node);
     }
 
-    /// <summary>True if a site of the region may be on the member. Any will do if it has no full members.</summary>
+    /// <summary>
+    /// True if a site of the region may be placed on the member. If the region has no full members, any member
+    /// qualifies.
+    /// </summary>
     public bool RegionAdmits(string region, NodeId member) =>
         TraitsOf(member).IsIn(region) || !Traits.Values.Any(other => !other.IsStandby && other.IsIn(region));
 
-    /// <summary>False if the shard is a site, and the member is not in its region or is another site's.</summary>
-    /// <param name="keyspaces">Shows which shards are sites.</param>
+    /// <summary>False if the shard is a site, and the member is outside its region or hosts another site.</summary>
+    /// <param name="keyspaces">The keyspaces, which identify the shards that are sites.</param>
     /// <param name="shard">The shard.</param>
     /// <param name="member">The member.</param>
     /// <param name="mayLeaveRegion">See <see cref="PlacementChange.Move.MayLeaveRegion"/>.</param>
@@ -327,22 +350,29 @@ public sealed class PlacementTable
     }
 }
 
-/// <summary>A change of where replicas are to be, or of what is known of where they are.</summary>
+/// <summary>A change to the placement map: to the desired placement, or to the reported one.</summary>
 public abstract record PlacementChange
 {
     private PlacementChange()
     {
     }
 
-    /// <summary>Who belongs to the cluster now: each member has a replica of every shard, and who has left the cluster has none.</summary>
-    /// <param name="All">The members of the cluster's own group.</param>
-    /// <param name="Begins">From here on the map says where replicas are. Until then it says nothing, whoever comes and goes.</param>
+    /// <summary>
+    /// Reports the cluster's current members. Each member gets a replica of every shard without a replication factor,
+    /// and removed members lose theirs.
+    /// </summary>
+    /// <param name="All">The members of the cluster's Raft group.</param>
+    /// <param name="Begins">
+    /// True to activate the placement map. Until then it records nothing, even if members change.
+    /// </param>
     public sealed record Cluster(ImmutableArray<Placement> All, bool Begins) : PlacementChange;
 
-    /// <summary>A node is to have a replica of the shard, or to give it up.</summary>
+    /// <summary>
+    /// Sets the desired role of a node's replica of a shard, which adds or removes the replica if necessary.
+    /// </summary>
     public sealed record Place(ShardId Shard, NodeId Node, ReplicaPart Part) : PlacementChange;
 
-    /// <summary>A member tells where it stands, and how much it is to hold.</summary>
+    /// <summary>A member reports its zone and weight.</summary>
     public sealed record Describe(NodeId Node, string Zone, long Weight) : PlacementChange
     {
         /// <summary>Its labels, which replace those that it had.</summary>
@@ -350,12 +380,13 @@ public abstract record PlacementChange
     }
 
     /// <summary>
-    /// One replica of a shard comes, one goes, or both. Does nothing if something else is wanted of the shard by now than when it was judged: so it does no harm if two plan at once.
+    /// Adds a replica of a shard, removes one, or both. It has no effect if the desired placement has changed since the
+    /// move was planned, so concurrent planners are safe.
     /// </summary>
     /// <param name="Shard">The shard.</param>
-    /// <param name="WantedAt">What was known to be wanted.</param>
-    /// <param name="To">Who is to get one, or none.</param>
-    /// <param name="From">Who is to give up its own, or none.</param>
+    /// <param name="WantedAt">The version of the desired placement that the planner saw.</param>
+    /// <param name="To">The node that gains a replica, or none.</param>
+    /// <param name="From">The node that loses its replica, or none.</param>
     public sealed record Move(ShardId Shard, LogIndex WantedAt, NodeId To, NodeId From) : PlacementChange
     {
         /// <summary>
@@ -373,21 +404,21 @@ public abstract record PlacementChange
     /// <param name="Keyspace">The keyspace's first shard.</param>
     /// <param name="Step">The step.</param>
     /// <param name="Percent">That shard's <see cref="ISplitMachine.ConvertedPercent"/>.</param>
-    /// <param name="GivenUp">How many members recoveries have given up.</param>
+    /// <param name="GivenUp">The number of members that recoveries have declared lost.</param>
     public sealed record Growth(ShardId Keyspace, GrowthStep Step, int Percent, int GivenUp) : PlacementChange;
 
-    /// <summary>A group tells how far its split has come.</summary>
-    /// <param name="Child">The shard that it makes.</param>
-    /// <param name="Stage">How far.</param>
+    /// <summary>A shard reports the progress of a split.</summary>
+    /// <param name="Child">The shard that the split creates.</param>
+    /// <param name="Stage">The stage that the split has reached.</param>
     public sealed record Split(ShardId Child, SplitStage Stage) : PlacementChange;
 
-    /// <summary>An operator says how many members are to hold the shard. What comes or goes is decided later, by other changes.</summary>
+    /// <summary>An operator sets a shard's replication factor. Later changes add or remove the replicas.</summary>
     public sealed record Copies(ShardId Shard, int Count) : PlacementChange;
 
-    /// <summary>An operator says something of a member.</summary>
+    /// <summary>An operator sets a member's mode.</summary>
     /// <param name="Node">The member.</param>
-    /// <param name="Is">What it is to do.</param>
-    /// <param name="Until">When a maintenance ends, by the clock of the cluster's own group.</param>
+    /// <param name="Is">The new mode.</param>
+    /// <param name="Until">The end of the maintenance, on the clock of the cluster's Raft group.</param>
     public sealed record Mode(NodeId Node, MemberMode Is, long Until) : PlacementChange;
 
     /// <summary>
@@ -395,7 +426,7 @@ public abstract record PlacementChange
     /// </summary>
     /// <param name="Shard">The shard.</param>
     /// <param name="WantedAt">The version that the recovery knew. If that has changed, nothing happens.</param>
-    /// <param name="Replicas">Listed replicas with their new parts. One without an id is a new replica.</param>
+    /// <param name="Replicas">The listed replicas with their new roles. One without an id is a new replica.</param>
     public sealed record Reinstate(ShardId Shard, LogIndex WantedAt, ImmutableArray<Placement> Replicas)
         : PlacementChange;
 
@@ -420,7 +451,7 @@ public abstract record PlacementChange
     /// <param name="Node">The learner.</param>
     public sealed record StandBy(NodeId Node) : PlacementChange;
 
-    /// <summary>Sets <see cref="PlacementTable.SpreadsStandby"/> for good.</summary>
+    /// <summary>Permanently sets <see cref="PlacementTable.SpreadsStandby"/>.</summary>
     public sealed record SpreadStandby : PlacementChange;
 
     /// <summary>A move among the standby members. It never takes a shard below its factor there.</summary>
@@ -437,10 +468,15 @@ public abstract record PlacementChange
     /// <summary>The map may have lost its newest entries, so it skips the replica ids that they assigned.</summary>
     public sealed record SkipIds : PlacementChange;
 
-    /// <summary>The shard's leader says who belongs to its group. Who was to leave and is no member any more is not listed any longer.</summary>
+    /// <summary>
+    /// A shard's leader reports its Raft membership. The map drops the replicas that were to be removed and are no
+    /// longer members.
+    /// </summary>
     /// <param name="Shard">The shard.</param>
-    /// <param name="WantedAt">What the leader knew to be wanted; if that has changed, the report says nothing.</param>
+    /// <param name="WantedAt">
+    /// The version of the desired placement that the leader saw. The report is ignored if that has changed.
+    /// </param>
     /// <param name="Members">All members, in order of id.</param>
-    /// <param name="At">The entry of the shard's log as of which they are.</param>
+    /// <param name="At">The index in the shard's log to which the membership refers.</param>
     public sealed record Report(ShardId Shard, LogIndex WantedAt, ImmutableArray<Placement> Members, LogIndex At) : PlacementChange;
 }

@@ -2,7 +2,9 @@ using System.Numerics;
 
 namespace Quorate.Core;
 
-/// <summary>Seeded pseudo-random numbers: xoshiro256**, filled by SplitMix64. The same seed gives the same numbers for ever.</summary>
+/// <summary>
+/// A seeded pseudo-random generator: xoshiro256**, initialized by SplitMix64. The sequence of a seed must never change.
+/// </summary>
 /// <remarks>Blackman and Vigna, "Scrambled linear pseudorandom number generators" (2018). Not for secrets.</remarks>
 public sealed class Prng
 {
@@ -11,7 +13,7 @@ public sealed class Prng
     private ulong _s2;
     private ulong _s3;
 
-    /// <summary>Starts the stream of this seed. Any value is good, 0 too.</summary>
+    /// <summary>Creates a generator. Any seed is valid, including 0.</summary>
     public Prng(ulong seed)
     {
         _s0 = SplitMix(ref seed);
@@ -20,11 +22,14 @@ public sealed class Prng
         _s3 = SplitMix(ref seed);
     }
 
-    /// <summary>A stream of its own for one use, so that a draw added in one place does not reshuffle all others.</summary>
-    /// <param name="use">Distinguishes the uses; any constant.</param>
+    /// <summary>
+    /// Derives an independent generator, so that an extra draw in one component does not change the numbers of the
+    /// others.
+    /// </summary>
+    /// <param name="use">Any constant that identifies the component.</param>
     public Prng Split(ulong use) => unchecked(new(Next() ^ (use * 0x9E3779B97F4A7C15)));
 
-    /// <summary>A copy that gives the same numbers from here on.</summary>
+    /// <summary>Returns a copy that produces the same sequence from here on.</summary>
     public Prng Clone() => (Prng)MemberwiseClone();
 
     /// <summary>64 random bits.</summary>
@@ -44,7 +49,7 @@ public sealed class Prng
         }
     }
 
-    /// <summary>A number from 0 to <paramref name="bound"/> - 1, each as likely.</summary>
+    /// <summary>Returns a uniformly distributed number in [0, <paramref name="bound"/>).</summary>
     /// <param name="bound">At least 1.</param>
     public int Below(int bound)
     {
@@ -52,7 +57,7 @@ public sealed class Prng
         return (int)(((UInt128)Next() * (uint)bound) >> 64);
     }
 
-    /// <summary>A number from <paramref name="low"/> to <paramref name="high"/>, both included.</summary>
+    /// <summary>Returns a number from <paramref name="low"/> to <paramref name="high"/>, inclusive.</summary>
     public long Between(long low, long high)
     {
         Invariant.Holds(low <= high, $"{low} to {high}");

@@ -1,6 +1,6 @@
 namespace Quorate.Core;
 
-/// <summary>A stream that cannot seek, and by default takes no synchronous writes.</summary>
+/// <summary>A stream that cannot seek, and by default does not support synchronous writes.</summary>
 public abstract class SequentialStream : Stream
 {
     /// <inheritdoc/>

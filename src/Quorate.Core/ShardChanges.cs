@@ -1,8 +1,8 @@
 namespace Quorate.Core;
 
 /// <summary>
-/// Which shards an immutable list has changed, step by step, since an earlier one that it was made of: so who follows the list need not walk all of it. Each step is itself
-/// alone, whatever it says.
+/// A linked history of the shards that changed between versions of an immutable list, so that a consumer need not scan
+/// the whole list. Nodes are compared by reference.
 /// </summary>
 internal sealed class ShardChanges
 {
@@ -14,16 +14,21 @@ internal sealed class ShardChanges
 
     private ShardChanges(ShardId shard, ShardChanges? before, int count) => (_shard, _before, _count) = (shard, before, count);
 
-    /// <summary>Of a list that was made of no other.</summary>
+    /// <summary>Starts a new history.</summary>
     public static ShardChanges Begin() => new(default, before: null, count: 0);
 
-    /// <summary>With one more. The first of a new row says nothing: rows end somewhere, or the first list would be kept for ever.</summary>
+    /// <summary>
+    /// Appends a change. When the history is full it starts a new one instead, so that old nodes can be collected.
+    /// <see cref="Since"/> then returns null for older versions.
+    /// </summary>
     public ShardChanges With(ShardId shard) => _count < Most ? new(shard, this, _count + 1) : Begin();
 
-    /// <summary>With some more.</summary>
+    /// <summary>Appends several changes.</summary>
     public ShardChanges With(IEnumerable<ShardId> shards) => shards.Aggregate(this, static (changes, shard) => changes.With(shard));
 
-    /// <summary>The shards that have changed since; null if that is not known, or not any more.</summary>
+    /// <summary>
+    /// Returns the shards that changed after <paramref name="earlier"/>, or null if that node is not in this history.
+    /// </summary>
     public IReadOnlyCollection<ShardId>? Since(ShardChanges earlier)
     {
         var shards = new SortedSet<ShardId>();

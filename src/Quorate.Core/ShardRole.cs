@@ -6,10 +6,14 @@ public enum ReplicaRule : byte
     /// <summary>The replication factor of its keyspace.</summary>
     Keyspace,
 
-    /// <summary>Every member has one, because serving the keyspace needs the shard, for example for users.</summary>
+    /// <summary>
+    /// Every member has a replica, because it needs the shard to serve the keyspace, for example for users.
+    /// </summary>
     AllMembers,
 
-    /// <summary>It follows the keyspace or the cluster: <see cref="PlacementTable.VolumeReplicas"/>.</summary>
+    /// <summary>
+    /// The number follows the keyspace or the cluster. See <see cref="PlacementTable.VolumeReplicas"/>.
+    /// </summary>
     Elastic,
 
     /// <summary>The number is fixed when the shard is created.</summary>
@@ -52,6 +56,6 @@ public readonly record struct ShardRole(string? Noun, ReplicaRule Replicas)
     /// <summary>The region in which its replicas must stay; null or empty if they may be anywhere.</summary>
     public string? Region { get; init; }
 
-    /// <summary>The code of its files. Default: each replica has all of them.</summary>
+    /// <summary>The erasure code of its files. Default: none, so each replica has all files.</summary>
     public ErasureScheme Erasure { get; init; }
 }

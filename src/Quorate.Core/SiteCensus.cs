@@ -1,8 +1,8 @@
 namespace Quorate.Core;
 
-/// <summary>Which sites of an available keyspace are there, and which ones it can do without.</summary>
+/// <summary>Determines which sites of an available keyspace are serving, and which ones it can do without.</summary>
 /// <param name="keyspace">The keyspace.</param>
-/// <param name="table">The map.</param>
+/// <param name="table">The placement map.</param>
 /// <param name="members">All members of the cluster, each with true if it is reachable.</param>
 public sealed class SiteCensus(Keyspace keyspace, PlacementTable table, IReadOnlyDictionary<NodeId, bool> members)
 {
@@ -42,9 +42,13 @@ public sealed class SiteCensus(Keyspace keyspace, PlacementTable table, IReadOnl
         return 2 * voters.Count(IsHeard) > voters.Length;
     }
 
-    /// <summary>True if a site is silent, and other sites have every write that W sites have acknowledged.</summary>
+    /// <summary>
+    /// True if a site is unreachable, and other sites have every write that W sites have acknowledged.
+    /// </summary>
     /// <param name="site">The site.</param>
-    /// <param name="member">Its member that is given up, together with any other silent site that it holds.</param>
+    /// <param name="member">
+    /// The site's member that is declared lost, along with any other unreachable site on it.
+    /// </param>
     public bool CanSpare(KeyspaceSite site, NodeId member) =>
         IsSilent(site) && CanFill && (LacksData(site) || keyspace.Quorums.Write > keyspace.Sites.Count(
             other => LacksData(other) || (IsSilent(other) && HoldersOf(other).Contains(member))));

@@ -28,11 +28,11 @@ public sealed record KeyspaceSite(ShardId Shard, string Region, ImmutableArray<R
 /// <param name="Read">R: the sites that a read asks.</param>
 public readonly record struct SiteQuorums(int Write, int Read)
 {
-    /// <summary>True if a keyspace with so many sites can reach both numbers.</summary>
+    /// <summary>True if both quorums are valid for this number of sites.</summary>
     public bool Fit(int sites) => Write >= 1 && Write <= sites && Read >= 1 && Read <= sites;
 }
 
-/// <summary>Where a new site begins.</summary>
+/// <summary>The initial placement of a new site.</summary>
 /// <param name="Region">See <see cref="KeyspaceSite.Region"/>.</param>
 /// <param name="Members">The members of its initial voters.</param>
 public sealed record SitePlace(string Region, ImmutableArray<NodeId> Members)

@@ -1,24 +1,27 @@
 namespace Quorate.Core;
 
-/// <summary>Keys by their hash: each lies in one of 16,384 slots, and a group of a spread keyspace has those from one to another. The default is slot 0 alone, where all keys of others lie.</summary>
+/// <summary>
+/// A range of hash slots. Each key hashes to one of 16,384 slots, and each shard of a sharded keyspace owns one range.
+/// The default value, slot 0 alone, stands for all keys of an unsharded keyspace.
+/// </summary>
 /// <param name="First">The first slot.</param>
-/// <param name="Last">The last slot.</param>
+/// <param name="Last">The last slot, inclusive.</param>
 public readonly record struct SlotRange(int First, int Last)
 {
-    /// <summary>How many slots there are: Redis' clients count on it.</summary>
+    /// <summary>The number of slots, which Redis Cluster clients depend on.</summary>
     public const int Count = 16384;
 
     /// <summary>The lowest slot at which a shard can be split, because slot 0 alone means an unsharded one.</summary>
     public const int LowestSplit = 2;
 
-    /// <summary>One of so many parts of about the same size.</summary>
+    /// <summary>Divides all slots into <paramref name="parts"/> nearly equal ranges, and returns one of them.</summary>
     public static SlotRange Part(int part, int parts) => new(part * Count / parts, ((part + 1) * Count / parts) - 1);
 
-    /// <summary>True if it has a slot.</summary>
+    /// <summary>True if the range includes the slot.</summary>
     public bool Contains(int slot) => slot >= First && slot <= Last;
 }
 
-/// <summary>A group of a keyspace that is spread over several.</summary>
-/// <param name="Shard">Its shard.</param>
-/// <param name="Slots">The keys that it has. A split takes the last of them away.</param>
+/// <summary>One shard of a sharded keyspace.</summary>
+/// <param name="Shard">The shard's id.</param>
+/// <param name="Slots">The slots that it owns. A split removes the upper part of the range.</param>
 public readonly record struct KeyspaceGroup(ShardId Shard, SlotRange Slots);

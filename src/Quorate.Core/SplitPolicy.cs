@@ -1,14 +1,18 @@
 namespace Quorate.Core;
 
-/// <summary>When a sharded keyspace splits a shard by itself. The default value: never.</summary>
-/// <param name="Bytes">The size of a replica from which its shard is split; 0: size does not count.</param>
-/// <param name="BytesPerSecond">The sustained rate of writes from which it is split; 0: load does not count.</param>
+/// <summary>
+/// The thresholds at which a sharded keyspace splits a shard automatically. The default value never splits.
+/// </summary>
+/// <param name="Bytes">The replica size that triggers a split, or 0 to ignore size.</param>
+/// <param name="BytesPerSecond">The sustained write rate that triggers a split, or 0 to ignore load.</param>
 public readonly record struct SplitPolicy(long Bytes, long BytesPerSecond)
 {
-    /// <summary>The lowest size that can be set. A split cannot be undone, so a missing unit must fail.</summary>
+    /// <summary>
+    /// The minimum size threshold. A split cannot be undone, so a value that lacks its unit must be rejected.
+    /// </summary>
     public const long MinBytes = 1_000_000;
 
-    /// <summary>The same for the rate.</summary>
+    /// <summary>The minimum rate threshold, for the same reason.</summary>
     public const long MinBytesPerSecond = 10_000;
 
     /// <summary>The policy of a new sharded keyspace. A shard of that size moves in about a minute.</summary>

@@ -8,13 +8,16 @@ public sealed class StandbyLayout(PlacementTable table, KeyspaceList keyspaces)
     /// <summary>The standby members, in order of id.</summary>
     public IReadOnlyList<NodeId> Members { get; } = [.. table.StandbyMembers];
 
-    /// <summary>The standby members that are to hold a shard. If the region spreads, the newest is last.</summary>
+    /// <summary>
+    /// The standby members that should hold a shard. If <see cref="PlacementTable.SpreadsStandby"/> is set, the newest
+    /// is last.
+    /// </summary>
     public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => !table.SpreadsStandby || shard == ShardId.Cluster
         ? Members
         : [.. (table.Find(shard)?.Wanted ?? []).Where(one => one.Part != ReplicaPart.None && table.IsStandby(one.Node))
             .Select(static one => one.Node)];
 
-    /// <summary>The number of replicas that the region is to keep of a shard.</summary>
+    /// <summary>The shard's replication factor in the standby region.</summary>
     public int FactorOf(ShardId shard)
     {
         Keyspace? keyspace = keyspaces.Find(shard);
@@ -30,7 +33,7 @@ public sealed class StandbyLayout(PlacementTable table, KeyspaceList keyspaces)
     /// <summary>The number of replicas that the region relies on now.</summary>
     public int ReplicasOf(ShardId shard) => Math.Clamp(HoldersOf(shard).Count, 1, Math.Max(1, FactorOf(shard)));
 
-    /// <summary>The fewest replicas of which every quorum of survivors includes one.</summary>
+    /// <summary>The minimum number of replicas that overlaps every quorum of survivors.</summary>
     public int WitnessesOf(ShardId shard) => (ReplicasOf(shard) + 1) / 2;
 
     /// <summary>True if the member holds the shard, and is not the target of a move that is still under way.</summary>

@@ -2,16 +2,18 @@ using System.Collections.Immutable;
 
 namespace Quorate.Core;
 
-/// <summary>What a replica says of its state in a check.</summary>
+/// <summary>One replica's result in a consistency check.</summary>
 /// <param name="Replica">The replica.</param>
-/// <param name="Generation">Which of its sets of files it was: what it says does not hold for files that have replaced them.</param>
-/// <param name="Hash">Of its state as of the entry that began the check.</param>
+/// <param name="Generation">
+/// The generation of the replica's files. The report does not apply to files that have since replaced them.
+/// </param>
+/// <param name="Hash">The hash of its state as of the entry that began the check.</param>
 public readonly record struct StateReport(ReplicaId Replica, int Generation, ulong Hash)
 {
-    /// <summary>Bytes of the shortest one.</summary>
+    /// <summary>The minimum size of an encoded report.</summary>
     internal const int LeastBytes = 17;
 
-    /// <summary>replica u64 | generation varuint | hash u64.</summary>
+    /// <summary>Encodes the report: replica u64, generation varuint, hash u64.</summary>
     public void Write(ByteWriter writer)
     {
         writer.U64(Replica.Value);
@@ -19,42 +21,53 @@ public readonly record struct StateReport(ReplicaId Replica, int Generation, ulo
         writer.U64(Hash);
     }
 
-    /// <summary>Reads what <see cref="Write"/> wrote.</summary>
+    /// <summary>Decodes the output of <see cref="Write"/>.</summary>
     public static StateReport Read(ref ByteReader reader) => new(new(reader.U64()), reader.Count(int.MaxValue), reader.U64());
 }
 
 /// <summary>
-/// A comparison of a shard's replicas: each hashes its state as of one entry of the log, at which all that follow the log have the same.
+/// A consistency check of a shard. Each replica hashes its state as of the same log entry, where all correct replicas
+/// have the same state.
 /// </summary>
-/// <param name="At">The entry. No two checks have the same.</param>
-/// <param name="Format">How the state is hashed; only a build that knows this way takes part.</param>
-/// <param name="Voters">The shard's voters as of that entry: they decide.</param>
-/// <param name="Reports">What replicas have said so far, at most once each, in the order of the log.</param>
+/// <param name="At">The index of that entry, which identifies the check.</param>
+/// <param name="Format">The hash format. Only builds that support it take part.</param>
+/// <param name="Voters">The shard's voters as of that entry. A majority of them determines the correct hash.</param>
+/// <param name="Reports">The reports so far, at most one per replica, in log order.</param>
 public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaId> Voters, ImmutableArray<StateReport> Reports)
 {
     private const byte RecordFormat = 1;
-    private const int MostReports = 1024; // As many as a group may have members.
+    private const int MostReports = 1024; // The maximum size of a Raft group.
 
-    /// <summary>The hash that a majority of the voters has, so the right one; null as long as there is none.</summary>
+    /// <summary>
+    /// The hash that a majority of the voters reported, which counts as correct. Null while there is none.
+    /// </summary>
     public ulong? Agreed => Majority(Voters, Reports);
 
-    /// <summary>True once all voters have reported, and no hash has a majority: nobody can tell who is wrong.</summary>
+    /// <summary>
+    /// True if all voters have reported and no hash has a majority, so that the correct state is unknown.
+    /// </summary>
     public bool IsUndecided => Agreed is null && !Voters.IsEmpty && Voters.All(Has);
 
-    /// <summary>The reports that differ from the hash agreed on.</summary>
+    /// <summary>The reports that differ from the agreed hash.</summary>
     public IEnumerable<StateReport> Wrong => Reports.Where(report => Agreed is { } agreed && report.Hash != agreed);
 
     /// <summary>True if the replica has reported.</summary>
     public bool Has(ReplicaId replica) => Reports.Any(report => report.Replica == replica);
 
-    /// <summary>The same with what one more replica says; null if that does not count: it is about another check, or the replica has reported.</summary>
+    /// <summary>
+    /// Returns the check with a report added. Returns null if the report belongs to another check, is a duplicate, or
+    /// exceeds the limit.
+    /// </summary>
     public StateCheck? With(LogIndex at, StateReport report) =>
         at != At || Has(report.Replica) || Reports.Length == MostReports ? null : this with { Reports = Reports.Add(report) };
 
-    /// <summary>True if the last report is the one with which nobody can tell any more who is wrong.</summary>
+    /// <summary>True if the latest report made the check undecided.</summary>
     public bool EndsInDoubt => IsUndecided && Reports is [.., var last] && Voters.Contains(last.Replica);
 
-    /// <summary>format u8 (1) | entry varuint | way to hash varuint | n varuint, n voters: replica u64 | n varuint, n reports.</summary>
+    /// <summary>
+    /// Encodes the check: format u8 (1), index varuint, hash format varuint, n varuint, n x voter u64, m varuint, m
+    /// reports.
+    /// </summary>
     public void Write(ByteWriter writer)
     {
         writer.U8(RecordFormat);
@@ -66,7 +79,10 @@ public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaI
         foreach (StateReport report in Reports) { report.Write(writer); }
     }
 
-    /// <summary>Reads what <see cref="Write"/> wrote. Null if it cannot be read: that is as good as none, since the next check replaces it.</summary>
+    /// <summary>
+    /// Decodes the output of <see cref="Write"/>. Returns null for a malformed record, which is harmless because the
+    /// next check replaces it.
+    /// </summary>
     public static StateCheck? Read(ReadOnlySpan<byte> record)
     {
         var reader = new ByteReader(record);
@@ -92,17 +108,20 @@ public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaI
 }
 
 /// <summary>
-/// Comparisons below <see cref="FeatureLevel.HostChecks"/>: they begin and are reported by commands of the machine, which keeps them among its records. Only for machines
-/// that are older than that level.
+/// Consistency checks below <see cref="FeatureLevel.HostChecks"/>. The machine's own commands start them and report
+/// their results, and the machine stores them. Only machines older than that level implement this.
 /// </summary>
 public interface IOldChecks
 {
-    /// <summary>The check that was begun last; another object whenever it has changed. Null if there was none.</summary>
+    /// <summary>The latest check, or null. It is a new object after each change.</summary>
     StateCheck? Last { get; }
 
-    /// <summary>The command that begins a check, in place of the last one: the entry that it is applied with is <see cref="StateCheck.At"/>.</summary>
+    /// <summary>
+    /// Returns the command that starts a check and replaces the last one. Its entry becomes
+    /// <see cref="StateCheck.At"/>.
+    /// </summary>
     ReadOnlyMemory<byte> Begin();
 
-    /// <summary>The command that adds a report.</summary>
+    /// <summary>Returns the command that adds a report.</summary>
     ReadOnlyMemory<byte> Report(LogIndex at, StateReport report);
 }

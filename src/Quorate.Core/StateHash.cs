@@ -3,29 +3,36 @@ using System.Numerics;
 
 namespace Quorate.Core;
 
-/// <summary>Hashes a state step by step, so that no other work waits for a large one. One use.</summary>
+/// <summary>
+/// Hashes a state in steps, so that a large state does not block other work. An instance computes one hash.
+/// </summary>
 public interface IStateHasher
 {
-    /// <summary>Number of this way to hash; see <see cref="StateCheck.Format"/>. Another number for each change of what is hashed, or how: builds that differ must not be compared.</summary>
+    /// <summary>
+    /// The version of the hash; see <see cref="StateCheck.Format"/>. It must change whenever the input or the algorithm
+    /// changes, so that incompatible builds are not compared.
+    /// </summary>
     int Format { get; }
 
-    /// <summary>The hash, once a step has said that it was the last.</summary>
+    /// <summary>The hash, which is valid once <see cref="Step"/> has returned true.</summary>
     ulong Value { get; }
 
-    /// <summary>Goes on. Steps may be on different threads, one after the other.</summary>
-    /// <param name="store">The same unchanged state for each step.</param>
-    /// <param name="bytes">How much of it to read, about.</param>
-    /// <returns>True if all is read.</returns>
+    /// <summary>Hashes the next part. Successive steps may run on different threads.</summary>
+    /// <param name="store">The state, which must be the same for every step.</param>
+    /// <param name="bytes">The approximate number of bytes to read.</param>
+    /// <returns>True if the hash is complete.</returns>
     bool Step(IStoreReader store, long bytes);
 }
 
-/// <summary>The hash of a sequence of records. Part of what members compare: it never changes.</summary>
+/// <summary>
+/// The hash of a sequence of records. Members compare these hashes, so the algorithm must never change.
+/// </summary>
 public struct StateHash
 {
-    /// <summary>The hash of all that was added.</summary>
+    /// <summary>The hash of everything added so far.</summary>
     public ulong Value { get; private set; }
 
-    /// <summary>The whole state of a machine at once.</summary>
+    /// <summary>Hashes a machine's whole state in one step.</summary>
     public static ulong Of(IStateMachine machine, IStoreReader store)
     {
         IStateHasher hasher = machine.NewHasher();
@@ -44,18 +51,23 @@ public struct StateHash
         Add(rest);
     }
 
-    /// <summary>Adds a number: one round of a multiply-and-rotate hash. The odd constant is 2^64 divided by the golden ratio.</summary>
+    /// <summary>
+    /// Adds a number: one round of a multiply-and-rotate hash. The odd constant is 2^64 divided by the golden ratio.
+    /// </summary>
     public void Add(ulong word) =>
         Value = unchecked(BitOperations.RotateLeft((Value ^ word) * 0x9E3779B97F4A7C15, 29) + 0x2545F4914F6CDD1D);
 }
 
-/// <summary>Hashes all records of a machine but those that its compactions may drop, whether they did or not.</summary>
+/// <summary>
+/// Hashes a machine's records, except those that a compaction may drop. The hash therefore does not depend on which
+/// compactions have run.
+/// </summary>
 /// <param name="newFilter">As <see cref="IStateMachine.CreateCompactionFilter"/>.</param>
 public sealed class RecordHasher(Func<IStoreReader, ICompactionFilter?> newFilter) : IStateHasher
 {
     private ICompactionFilter? _filter;
     private StateHash _hash;
-    private byte[] _from = [1]; // Where the next step goes on. What begins with 0 is the host's.
+    private byte[] _from = [1]; // The key at which the next step starts. Keys that begin with 0 belong to the host.
     private bool _hasBegun;
 
     /// <inheritdoc/>

@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace Quorate.Core;
 
 /// <summary>A Reed-Solomon code. The default value means replication.</summary>
-/// <param name="Data">The number of fragments that restore a chunk.</param>
-/// <param name="Parity">The number of further fragments, and so of members that may be lost.</param>
+/// <param name="Data">The number of fragments needed to reconstruct a chunk.</param>
+/// <param name="Parity">The number of parity fragments, and so of members that may be lost.</param>
 public readonly record struct ErasureScheme(int Data, int Parity)
 {
     /// <summary>The maximum of <see cref="Fragments"/>.</summary>

@@ -1,30 +1,34 @@
 namespace Quorate.Core;
 
-/// <summary>How <see cref="IFileSystem.Open"/> treats a file that is, or is not, there.</summary>
+/// <summary>Whether <see cref="IFileSystem.Open"/> opens an existing file or creates a new one.</summary>
 public enum OpenMode
 {
-    /// <summary>It must exist; opened for reading only.</summary>
+    /// <summary>Opens an existing file for reading.</summary>
     Read,
 
-    /// <summary>It must exist; opened for reading and writing.</summary>
+    /// <summary>Opens an existing file for reading and writing.</summary>
     ReadWrite,
 
-    /// <summary>It must not exist; created, for reading and writing.</summary>
+    /// <summary>Creates a file for reading and writing. The file must not exist.</summary>
     Create,
 }
 
 /// <summary>
-/// Files as a deterministic project sees them: synchronous, positioned, every error seen. Paths use '/' and are relative
-/// to the node's data directory. The real one is in Quorate.Node, the simulated one in Quorate.Simulation.
+/// The file system for deterministic code: synchronous, positional I/O that reports every error. Paths use '/' and are
+/// relative to the node's data directory. Quorate.Node has the real implementation, and Quorate.Checking the simulated
+/// one.
 /// </summary>
 /// <remarks>
-/// Nothing is durable before a sync: bytes need <see cref="IFile.Sync"/> of their file; a created, renamed, linked or
-/// deleted name needs <see cref="SyncDirectory"/> of the directory that holds it. All calls throw
-/// <see cref="DiskException"/> when the disk refuses. Calls on different files may come from different threads.
+/// Nothing is durable before an fsync. File contents need <see cref="IFile.Sync"/>. Creating, renaming, linking or
+/// deleting a name needs <see cref="SyncDirectory"/> on its directory. All calls throw <see cref="DiskException"/> on
+/// an I/O error. Different threads may use different files concurrently.
 /// </remarks>
 public interface IFileSystem
 {
-    /// <summary>False while small reads find nearly all that they look for in the system's memory: then <see cref="IFile.Prefetch"/> only takes time.</summary>
+    /// <summary>
+    /// False while nearly all small reads hit the page cache, in which case <see cref="IFile.Prefetch"/> only adds
+    /// overhead.
+    /// </summary>
     bool ReadsWait => true;
 
     /// <summary>
@@ -44,71 +48,75 @@ public interface IFileSystem
     /// <summary>True if a file or directory of that name exists.</summary>
     bool Exists(string path);
 
-    /// <summary>Names of the files and directories in a directory, without their path, in ordinal order.</summary>
+    /// <summary>Returns the names of a directory's files and subdirectories, without paths, in ordinal order.</summary>
     IReadOnlyList<string> List(string directory);
 
-    /// <summary>Creates a directory and those above it; does nothing if it exists.</summary>
+    /// <summary>Creates a directory and its parents. Does nothing if it exists.</summary>
     void CreateDirectory(string path);
 
-    /// <summary>Removes a directory and all it holds; does nothing if it does not exist.</summary>
+    /// <summary>Deletes a directory recursively. Does nothing if it does not exist.</summary>
     void DeleteDirectory(string path);
 
-    /// <summary>Removes a file's name. Open handles keep their bytes.</summary>
+    /// <summary>Unlinks a file. Open handles can still read its contents.</summary>
     void Delete(string path);
 
-    /// <summary>Gives a file or directory a new name at once; a file that had the name is replaced.</summary>
+    /// <summary>Renames a file or directory atomically, replacing any file with the new name.</summary>
     void Rename(string from, string to);
 
-    /// <summary>Gives a file a second name.</summary>
-    /// <exception cref="DiskException">With <see cref="DiskFault.CannotLink"/> where only a copy is possible.</exception>
+    /// <summary>Creates a hard link.</summary>
+    /// <exception cref="DiskException">
+    /// With <see cref="DiskFault.CannotLink"/> if the file must be copied instead.
+    /// </exception>
     void HardLink(string existing, string added);
 
-    /// <summary>Makes the names in a directory durable.</summary>
+    /// <summary>Makes a directory's entries durable (fsync).</summary>
     void SyncDirectory(string directory);
 }
 
 /// <summary>An open file.</summary>
 public interface IFile : IDisposable
 {
-    /// <summary>Path it was opened under.</summary>
+    /// <summary>The path with which the file was opened.</summary>
     string Path { get; }
 
     /// <summary>Length in bytes.</summary>
     long Length { get; }
 
     /// <summary>Reads up to <c>buffer.Length</c> bytes at an offset; fewer only at the end of the file.</summary>
-    /// <returns>Bytes read.</returns>
+    /// <returns>The number of bytes read.</returns>
     int Read(long offset, Span<byte> buffer);
 
-    /// <summary>What is read next of this part comes from the disk, and not from what the system keeps in memory of it.</summary>
+    /// <summary>Drops a range from the page cache, so that the next read comes from the disk.</summary>
     void ForgetCached(long offset, long length);
 
-    /// <summary>Says that these bytes will be read soon, so that the disk can begin. Does not wait; a hint that may do nothing and never fails.</summary>
+    /// <summary>Hints that a range will be read soon. It never blocks or fails, and may do nothing.</summary>
     void Prefetch(long offset, long length)
     {
     }
 
-    /// <summary>Writes all bytes at an offset; the file grows as needed. Durable only after <see cref="Sync"/>.</summary>
+    /// <summary>
+    /// Writes all bytes at an offset; the file grows as needed. Durable only after <see cref="Sync"/>.
+    /// </summary>
     void Write(long offset, ReadOnlySpan<byte> bytes);
 
-    /// <summary>Cuts or extends (with zeros) the file.</summary>
+    /// <summary>Truncates the file, or extends it with zeros.</summary>
     void SetLength(long length);
 
     /// <summary>Extends an empty file with zeros and reserves its space, without writing to it.</summary>
     /// <returns>False if that did not succeed. The caller must then write the zeros.</returns>
     bool TryAllocate(long length) => false;
 
-    /// <summary>Makes all that was written to this file durable (fdatasync).</summary>
+    /// <summary>Makes all writes to this file durable (fdatasync).</summary>
     /// <exception cref="DiskException">
-    /// What was written since the last sync may be lost, even if a later sync succeeds: never retry, stop the node.
+    /// Writes since the last successful sync may be lost, even if a later sync succeeds. Never retry; stop the node.
     /// </exception>
     void Sync();
 }
 
-/// <summary>Why the disk refused.</summary>
+/// <summary>The cause of an I/O error.</summary>
 public enum DiskFault
 {
-    /// <summary>EIO and everything without a better name.</summary>
+    /// <summary>EIO, or any error not listed below.</summary>
     Failed,
 
     /// <summary>ENOSPC or EDQUOT.</summary>
@@ -126,14 +134,16 @@ public enum DiskFault
     /// <summary>EMFILE or ENFILE.</summary>
     TooManyFiles,
 
-    /// <summary>Of a hard link, EXDEV, EPERM, EMLINK or EOPNOTSUPP: these two names cannot share a file, but it can be copied.</summary>
+    /// <summary>A hard link failed with EXDEV, EPERM, EMLINK or EOPNOTSUPP. The file can still be copied.</summary>
     CannotLink,
 
-    /// <summary>Of Windows: another program, or somebody who still reads, has it open in a way that forbids this. It may be tried again.</summary>
+    /// <summary>
+    /// A sharing violation on Windows: another program or a reader has the file open. A retry may succeed.
+    /// </summary>
     InUse,
 }
 
-/// <summary>The disk refused an operation.</summary>
+/// <summary>A file system operation failed.</summary>
 public sealed class DiskException : IOException
 {
     /// <summary>Creates the exception.</summary>
@@ -145,17 +155,17 @@ public sealed class DiskException : IOException
         FilePath = path;
     }
 
-    /// <summary>Why.</summary>
+    /// <summary>The cause of the failure.</summary>
     public DiskFault Fault { get; }
 
-    /// <summary>What was tried: open, read, write, sync, rename, delete, list.</summary>
+    /// <summary>The operation that failed, such as open, read, write, sync, rename, delete or list.</summary>
     public string Operation { get; }
 
-    /// <summary>On which file or directory.</summary>
+    /// <summary>The file or directory of the operation.</summary>
     public string FilePath { get; }
 }
 
-/// <summary>Bytes that were durable do not read back as written. Never skipped, never served.</summary>
+/// <summary>Durable data does not read back as it was written. Corrupt data is never skipped or served.</summary>
 public sealed class CorruptFileException : IOException
 {
     /// <summary>Creates the exception.</summary>
@@ -173,9 +183,9 @@ public sealed class CorruptFileException : IOException
     /// <summary>Names the data that a dump could not read. It may quote a key, so the message leaves it out.</summary>
     public string? LostData { get; init; }
 
-    /// <summary>Where in the file.</summary>
+    /// <summary>The byte offset of the corruption.</summary>
     public long Offset { get; }
 
-    /// <summary>What is wrong there.</summary>
+    /// <summary>A description of the corruption.</summary>
     public string Defect { get; }
 }

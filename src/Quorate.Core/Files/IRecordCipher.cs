@@ -21,7 +21,9 @@ public interface IRecordCipher : IDisposable
 
     /// <summary>Encrypts a record.</summary>
     /// <param name="plain">The record.</param>
-    /// <param name="context">Is authenticated but not stored. It ties the record to its place.</param>
+    /// <param name="context">
+    /// Associated data, which is authenticated but not stored. It binds the record to its position.
+    /// </param>
     /// <param name="stored">Receives the result, which is <see cref="Overhead"/> bytes longer.</param>
     void Encrypt(ReadOnlySpan<byte> plain, ReadOnlySpan<byte> context, Span<byte> stored);
 

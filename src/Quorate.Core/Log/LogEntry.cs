@@ -1,6 +1,8 @@
 namespace Quorate.Core;
 
-/// <summary>An index together with the term of the entry there: names one entry in all logs (Raft paper, 5.3).</summary>
+/// <summary>
+/// An index and the term of the entry there. The pair identifies one entry across all replicas (Raft paper, 5.3).
+/// </summary>
 /// <param name="Index">Position in the log.</param>
 /// <param name="Term">Term of the entry at that position.</param>
 public readonly record struct LogPosition(LogIndex Index, Term Term)
@@ -12,24 +14,24 @@ public readonly record struct LogPosition(LogIndex Index, Term Term)
     public override string ToString() => $"{Index}@{Term}";
 }
 
-/// <summary>What an entry's payload means. The numbers are stored and sent; they never change.</summary>
+/// <summary>The type of an entry's payload. The values are stored and sent, so they never change.</summary>
 public enum EntryKind : byte
 {
-    /// <summary>No payload: a new leader's first entry (Raft paper, section 8).</summary>
+    /// <summary>The no-op entry that a new leader appends (Raft paper, section 8).</summary>
     Empty = 0,
 
     /// <summary>Commands for the state machine, in Replication's encoding.</summary>
     Command = 1,
 
-    /// <summary>A membership, in the Raft core's encoding.</summary>
+    /// <summary>A membership change, in Quorate.Raft's encoding.</summary>
     Membership = 2,
 }
 
 /// <summary>One entry of a shard's log.</summary>
 /// <param name="Index">Its position.</param>
 /// <param name="Term">Term of the leader that created it.</param>
-/// <param name="Kind">What the payload means.</param>
-/// <param name="Payload">Unchanged as long as a log holds the entry; who needs it longer copies it.</param>
+/// <param name="Kind">The type of the payload.</param>
+/// <param name="Payload">Valid only while a log holds the entry. Copy it to keep it longer.</param>
 public readonly record struct LogEntry(LogIndex Index, Term Term, EntryKind Kind, ReadOnlyMemory<byte> Payload)
 {
     /// <summary>Index and term.</summary>
@@ -39,8 +41,13 @@ public readonly record struct LogEntry(LogIndex Index, Term Term, EntryKind Kind
     public override string ToString() => $"{Index}@{Term} {Kind} {Payload.Length} B";
 }
 
-/// <summary>What a replica must have on disk before it answers (Raft paper, figure 2, "Persistent state").</summary>
+/// <summary>
+/// The state that a replica must persist before it responds (Raft paper, figure 2, "Persistent state").
+/// </summary>
 /// <param name="Term">Latest term this replica has seen.</param>
-/// <param name="Vote">Whom it voted for in that term.</param>
-/// <param name="Commit">Highest index known to be committed. May be behind after a restart; never ahead.</param>
+/// <param name="Vote">The candidate that it voted for in that term, or none.</param>
+/// <param name="Commit">
+/// The highest index known to be committed. Unlike in the paper it is persisted, but lazily, so it may lag after a
+/// restart.
+/// </param>
 public readonly record struct HardState(Term Term, ReplicaId Vote, LogIndex Commit);

@@ -3,7 +3,7 @@ namespace Quorate.Core;
 /// <summary>A store without records.</summary>
 public class EmptyStore : IStoreReader
 {
-    /// <summary>For a view that has no records either.</summary>
+    /// <summary>Lets an empty view derive from this class.</summary>
     protected EmptyStore()
     {
     }

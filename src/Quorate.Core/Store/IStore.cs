@@ -1,18 +1,25 @@
 namespace Quorate.Core;
 
-/// <summary>Sorted bytes to bytes, as a state machine sees its shard's storage. Keys compare as unsigned bytes.</summary>
-/// <remarks>Reads throw <see cref="CorruptFileException"/> on a damaged block and <see cref="DiskException"/> on a failed read.</remarks>
+/// <summary>Read access to a shard's sorted key-value store. Keys compare as unsigned bytes.</summary>
+/// <remarks>
+/// Reads throw <see cref="CorruptFileException"/> on a damaged block and <see cref="DiskException"/> on a failed read.
+/// </remarks>
 public interface IStoreReader
 {
-    /// <summary>The value of a key.</summary>
+    /// <summary>Looks up a key.</summary>
     /// <param name="key">At least 1 byte.</param>
-    /// <param name="value">A view of the store's memory: valid until the reader is disposed or, for a writer, written to.</param>
+    /// <param name="value">
+    /// Points into the store's memory. Valid until the reader is disposed or, for a writer, until the next write.
+    /// </param>
     /// <returns>False if the key has no value.</returns>
     bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value);
 
-    /// <summary>The first key at or after <paramref name="from"/> that starts with <paramref name="prefix"/>.</summary>
+    /// <summary>
+    /// Finds the first key at or after <paramref name="from"/> that starts with <paramref name="prefix"/>.
+    /// </summary>
     /// <param name="prefix">
-    /// Exactly what <see cref="IStateMachine.FilterPrefixLength"/> cuts from the keys looked for, so that filters can rule out files.
+    /// Exactly the filter prefix of the wanted keys (<see cref="IStateMachine.FilterPrefixLength"/>), so that filters
+    /// can rule out tables.
     /// </param>
     /// <param name="from">Starts with the prefix.</param>
     /// <param name="key">Valid as long as <paramref name="value"/>.</param>
@@ -38,9 +45,9 @@ public interface IStoreReader
         return isThere;
     }
 
-    /// <summary>A cursor over the keys in [lower, upper).</summary>
-    /// <param name="lower">Copied. Empty: from the first key.</param>
-    /// <param name="upper">Copied. Empty: to the last key.</param>
+    /// <summary>Opens a cursor over the keys in [lower, upper).</summary>
+    /// <param name="lower">The inclusive bound, which is copied. Empty means unbounded.</param>
+    /// <param name="upper">The exclusive bound, which is copied. Empty means unbounded.</param>
     ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper);
 
     /// <summary>
@@ -51,25 +58,28 @@ public interface IStoreReader
     {
     }
 
-    /// <summary>Says that <see cref="TryGet"/> will be asked for this key after a few others, so that the processor's cache can get what is in memory of it. Changes nothing.</summary>
+    /// <summary>
+    /// Hints that <see cref="TryGet"/> will soon look up this key, so that its in-memory data can be loaded into the
+    /// CPU cache. Changes no state.
+    /// </summary>
     void Prefetch(ReadOnlySpan<byte> key)
     {
     }
 }
 
-/// <summary>Walks keys in order, both ways, within its bounds. Not positioned when opened.</summary>
+/// <summary>A bidirectional iterator over a key range. A new cursor is not positioned.</summary>
 public interface ICursor : IDisposable
 {
-    /// <summary>True while it stands on a key.</summary>
+    /// <summary>True while the cursor is positioned on a key.</summary>
     bool IsValid { get; }
 
-    /// <summary>The key it stands on; valid until it moves.</summary>
+    /// <summary>The current key. Valid until the cursor moves.</summary>
     ReadOnlySpan<byte> Key { get; }
 
-    /// <summary>The value it stands on; valid until it moves.</summary>
+    /// <summary>The current value. Valid until the cursor moves.</summary>
     ReadOnlySpan<byte> Value { get; }
 
-    /// <summary>The head of that value; valid until it moves.</summary>
+    /// <summary>The head of the current value. Valid until the cursor moves.</summary>
     ValueHead Head => new(Value);
 
     /// <summary>The <see cref="RowHash.OfValue"/> of that value. The engine seldom reads a value file for it.</summary>
@@ -94,19 +104,23 @@ public interface ICursor : IDisposable
     bool Previous();
 }
 
-/// <summary>The shard's data as of one applied index, unchanged by later writes. May be used and disposed on any one thread.</summary>
+/// <summary>
+/// A snapshot of the shard's data at one applied index. Any thread may use and dispose of it, but only one at a time.
+/// </summary>
 public interface IReadView : IStoreReader, IDisposable
 {
     /// <summary>The last entry whose effects are in this view.</summary>
     LogIndex AppliedIndex { get; }
 
     /// <summary>
-    /// The part of it that is in files; valid as long as the view. What compactions dropped from the view, filters chose that were
-    /// made of this state or of an earlier one.
+    /// The part of the view that is flushed to tables. It is valid as long as the view. Every compaction filter that
+    /// dropped records from the view was created from this state or an earlier one.
     /// </summary>
     IStoreReader Flushed { get; }
 
-    /// <summary>True while much of what is looked up comes from the disk: then it pays to <see cref="IStoreReader.PrefetchFor"/> it.</summary>
+    /// <summary>
+    /// True while many lookups go to the disk, so that <see cref="IStoreReader.PrefetchFor"/> is worthwhile.
+    /// </summary>
     bool ReadsDisk => false;
 
     /// <summary>Opens a cursor for one pass over much data. What it reads does not enter the store's cache.</summary>
@@ -132,29 +146,38 @@ public interface IReadView : IStoreReader, IDisposable
     UInt128? FindNote(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => null;
 
     /// <summary>
-    /// False only if no later entry than <paramref name="after"/> has written or deleted a key in [lower, upper), as
-    /// far as this view shows them. The store knows that only of its recent entries.
+    /// False only if no entry after <paramref name="after"/> in this view has written or deleted a key in [lower,
+    /// upper). The store tracks only recent entries, so true may be a false positive.
     /// </summary>
     bool MayHaveWritten(LogIndex after, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => after != AppliedIndex;
 
-    /// <summary>Disposes of the view and lets the object serve another reader, perhaps at once. Only for who alone knows it, and never touches it again.</summary>
+    /// <summary>
+    /// Disposes of the view and lets the store reuse the object immediately. The caller must hold the only reference,
+    /// and must not use it again.
+    /// </summary>
     void GiveBack() => Dispose();
 }
 
-/// <summary>What a state machine writes to while it applies; it reads its own writes at once, views only when the host publishes.</summary>
+/// <summary>
+/// Write access for a state machine while it applies commands. The machine sees its own writes immediately. Views see
+/// them only after the host publishes them.
+/// </summary>
 public interface IStoreWriter : IStoreReader
 {
-    /// <summary>Sets a key's value. The first byte of a machine's keys is never 0: those are the host's.</summary>
+    /// <summary>Sets a key's value. Keys that begin with byte 0 are reserved for the host.</summary>
     void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 
     /// <summary>Sets a key's value from two parts. The engine joins them without a further copy.</summary>
     void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail) => Put(key, [.. head, .. tail]);
 
-    /// <summary>Removes a key; removing what is not there is allowed.</summary>
+    /// <summary>Deletes a key, which need not exist.</summary>
     void Delete(ReadOnlySpan<byte> key);
 
-    /// <summary>Removes all keys in [lower, upper), at the price of one record, however many there are.</summary>
-    /// <param name="lower">Inclusive; empty: from the first key.</param>
-    /// <param name="upper">Exclusive; not empty. Nothing is removed if it is not behind <paramref name="lower"/>.</param>
+    /// <summary>Deletes all keys in [lower, upper) with a single range tombstone.</summary>
+    /// <param name="lower">The inclusive bound. Empty means unbounded.</param>
+    /// <param name="upper">
+    /// The exclusive bound, which must not be empty. Nothing is deleted unless it is greater than
+    /// <paramref name="lower"/>.
+    /// </param>
     void DeleteRange(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper);
 }

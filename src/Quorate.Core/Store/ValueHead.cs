@@ -1,6 +1,6 @@
 namespace Quorate.Core;
 
-/// <summary>What a store knows of a value without a read of a value file.</summary>
+/// <summary>The part of a value that is available without reading a value file.</summary>
 /// <param name="bytes">The first bytes of the value.</param>
 /// <param name="length">The length of the whole value.</param>
 public readonly ref struct ValueHead(ReadOnlySpan<byte> bytes, int length)
