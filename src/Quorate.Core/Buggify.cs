@@ -13,16 +13,16 @@ namespace Quorate.Core;
 /// <param name="random">Decides when an enabled site fires.</param>
 public sealed class Buggify(ulong run, Prng random)
 {
-    private bool _isOver;
+    private bool _isDisabled;
 
     /// <summary>Disables all sites, so that injected faults are not mistaken for a failure to recover.</summary>
-    public void End() => _isOver = true;
+    public void End() => _isDisabled = true;
 
     /// <summary>True if the call site should take its rare path now.</summary>
     /// <param name="site">The name of the site, in kebab-case.</param>
     public bool Fires(string site)
     {
-        if (_isOver) { return false; }
+        if (_isDisabled) { return false; }
         ulong hash = run;
         foreach (char c in site) { hash = unchecked((hash ^ c) * 1099511628211); }
         return new Prng(hash).Chance(1, 4) && random.Chance(1, 4);

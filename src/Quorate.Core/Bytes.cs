@@ -273,13 +273,13 @@ public ref struct ByteReader
     public short VarInt16() => (short)VarIntWithin(short.MinValue, short.MaxValue);
 
     /// <summary>
-    /// Reads a count or length, and fails if it exceeds <paramref name="most"/>. The caller can thus bound it before
+    /// Reads a count or length, and fails if it exceeds <paramref name="max"/>. The caller can thus bound it before
     /// allocating.
     /// </summary>
-    public int Count(int most)
+    public int Count(int max)
     {
         ulong value = !Failed && Offset < _bytes.Length && _bytes[Offset] < 0x80 ? _bytes[Offset++] : VarUInt();
-        if (value > (ulong)most)
+        if (value > (ulong)max)
         {
             Failed = true;
             return 0;

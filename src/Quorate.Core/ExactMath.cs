@@ -18,7 +18,7 @@ namespace Quorate.Core;
 public static class ExactMath
 {
     private const int ConstantBits = 1408;
-    private const int SmallStep = 16; // The tables have one entry per multiple of 1/16.
+    private const int TableSteps = 16; // The tables have one entry per multiple of 1/16.
 
     private static readonly BigInteger PiBits = (16 * InverseArc(5, -1)) - (4 * InverseArc(239, -1)); // Machin's formula.
     private static readonly ulong[] TwoOverPi = MakeTwoOverPi();
@@ -97,7 +97,7 @@ public static class ExactMath
     public static double Asin(double x)
     {
         if (!(Math.Abs(x) < 1)) { return Math.Abs(x) == 1 ? Math.CopySign(HalfPi.High, x) : double.NaN; }
-        return Math.Abs(x) < 1e-8 ? x : Math.CopySign(AtanOf(new Pair(Math.Abs(x)) / OtherSide(x)).Sum, x);
+        return Math.Abs(x) < 1e-8 ? x : Math.CopySign(AtanOf(new Pair(Math.Abs(x)) / SqrtOneMinusSquare(x)).Sum, x);
     }
 
     /// <summary>The arccosine, from 0 to pi.</summary>
@@ -105,7 +105,7 @@ public static class ExactMath
     {
         if (!(Math.Abs(x) < 1)) { return x == 1 ? 0 : x == -1 ? Pi.High : double.NaN; }
         if (Math.Abs(x) < 1e-17) { return HalfPi.High; }
-        Pair angle = AtanOf(OtherSide(x) / new Pair(Math.Abs(x)));
+        Pair angle = AtanOf(SqrtOneMinusSquare(x) / new Pair(Math.Abs(x)));
         return x > 0 ? angle.Sum : (Pi - angle).Sum;
     }
 
@@ -162,12 +162,12 @@ public static class ExactMath
         if (!double.IsFinite(x) || double.IsNaN(y) || divisor == 0) { return double.NaN; }
         if (dividend < divisor) { return x; }
         (ulong rest, int exponent) = Split(dividend);
-        (ulong mantissa, int least) = Split(divisor);
+        (ulong mantissa, int divisorExponent) = Split(divisor);
         rest %= mantissa;
 
         // 53 + 11 bits fit in a ulong.
-        for (int left = exponent - least; left > 0 && rest != 0; left -= 11) { rest = (rest << Math.Min(left, 11)) % mantissa; }
-        return Math.CopySign(Math.ScaleB((double)rest, least), x);
+        for (int left = exponent - divisorExponent; left > 0 && rest != 0; left -= 11) { rest = (rest << Math.Min(left, 11)) % mantissa; }
+        return Math.CopySign(Math.ScaleB((double)rest, divisorExponent), x);
     }
 
     private static (ulong Mantissa, int Exponent) Split(double number)
@@ -211,11 +211,11 @@ public static class ExactMath
             power++;
         }
 
-        int near = (int)Math.Round(mantissa * SmallStep);
-        double known = near / (double)SmallStep;
+        int near = (int)Math.Round(mantissa * TableSteps);
+        double known = near / (double)TableSteps;
         Pair quotient = new Pair(mantissa - known) / (new Pair(mantissa) + new Pair(known));
         Pair result = quotient * Sum(LogTerms, quotient * quotient, precise: 6);
-        if (near != SmallStep) { result += Logs[near]; }
+        if (near != TableSteps) { result += Logs[near]; }
         return power == 0 ? result : result + (Ln2 * new Pair(power));
     }
 
@@ -223,8 +223,8 @@ public static class ExactMath
     private static Pair AtanOf(Pair tangent)
     {
         if (tangent.High > 1) { return HalfPi - AtanOf(new Pair(1) / tangent); }
-        int near = (int)Math.Round(tangent.High * SmallStep);
-        var known = new Pair(near / (double)SmallStep);
+        int near = (int)Math.Round(tangent.High * TableSteps);
+        var known = new Pair(near / (double)TableSteps);
         Pair quotient = (tangent - known) / (new Pair(1) + (tangent * known));
         Pair result = quotient * Sum(AtanTerms, quotient * quotient, precise: 6);
         return near == 0 ? result : Atans[near] + result;
@@ -235,7 +235,7 @@ public static class ExactMath
     private static Pair CosOf(Pair angle) => Sum(CosTerms, angle * angle, precise: 7);
 
     // The square root of 1 - x^2.
-    private static Pair OtherSide(double x)
+    private static Pair SqrtOneMinusSquare(double x)
     {
         Pair square = (new Pair(1) - new Pair(x)) * (new Pair(1) + new Pair(x));
         var root = new Pair(Math.Sqrt(square.High));
@@ -310,10 +310,10 @@ public static class ExactMath
 
     private static Pair[] MakeAtans()
     {
-        var atans = new Pair[SmallStep + 1];
+        var atans = new Pair[TableSteps + 1];
         for (int i = 1; i < atans.Length; i++)
         {
-            Pair step = new Pair(SmallStep) / new Pair((SmallStep * SmallStep) + (i * (i - 1))); // The tangent of the difference.
+            Pair step = new Pair(TableSteps) / new Pair((TableSteps * TableSteps) + (i * (i - 1))); // The tangent of the difference.
             atans[i] = atans[i - 1] + (step * Sum(AtanTerms, step * step, AtanTerms.Length));
         }
 
@@ -322,9 +322,9 @@ public static class ExactMath
 
     private static Pair[] MakeLogs()
     {
-        var logs = new Pair[(2 * SmallStep) + 1];
-        for (int i = SmallStep + 1; i < logs.Length; i++) { logs[i] = logs[i - 1] + LogOfRatio(i, i - 1); }
-        for (int i = SmallStep - 1; i >= SmallStep / 2; i--) { logs[i] = logs[i + 1] + LogOfRatio(i, i + 1); }
+        var logs = new Pair[(2 * TableSteps) + 1];
+        for (int i = TableSteps + 1; i < logs.Length; i++) { logs[i] = logs[i - 1] + LogOfRatio(i, i - 1); }
+        for (int i = TableSteps - 1; i >= TableSteps / 2; i--) { logs[i] = logs[i + 1] + LogOfRatio(i, i + 1); }
         return logs;
     }
 

@@ -6,7 +6,7 @@ namespace Quorate.Core;
 /// </summary>
 internal sealed class ShardChanges
 {
-    private const int Most = 1024;
+    private const int MaxLength = 1024;
 
     private readonly ShardId _shard;
     private readonly ShardChanges? _before;
@@ -21,7 +21,7 @@ internal sealed class ShardChanges
     /// Appends a change. When the history is full it starts a new one instead, so that old nodes can be collected.
     /// <see cref="Since"/> then returns null for older versions.
     /// </summary>
-    public ShardChanges With(ShardId shard) => _count < Most ? new(shard, this, _count + 1) : Begin();
+    public ShardChanges With(ShardId shard) => _count < MaxLength ? new(shard, this, _count + 1) : Begin();
 
     /// <summary>Appends several changes.</summary>
     public ShardChanges With(IEnumerable<ShardId> shards) => shards.Aggregate(this, static (changes, shard) => changes.With(shard));

@@ -11,7 +11,7 @@ namespace Quorate.Core;
 public readonly record struct StateReport(ReplicaId Replica, int Generation, ulong Hash)
 {
     /// <summary>The minimum size of an encoded report.</summary>
-    internal const int LeastBytes = 17;
+    internal const int MinBytes = 17;
 
     /// <summary>Encodes the report: replica u64, generation varuint, hash u64.</summary>
     public void Write(ByteWriter writer)
@@ -36,7 +36,7 @@ public readonly record struct StateReport(ReplicaId Replica, int Generation, ulo
 public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaId> Voters, ImmutableArray<StateReport> Reports)
 {
     private const byte RecordFormat = 1;
-    private const int MostReports = 1024; // The maximum size of a Raft group.
+    private const int MaxReports = 1024; // The maximum size of a Raft group.
 
     /// <summary>
     /// The hash that a majority of the voters reported, which counts as correct. Null while there is none.
@@ -59,7 +59,7 @@ public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaI
     /// exceeds the limit.
     /// </summary>
     public StateCheck? With(LogIndex at, StateReport report) =>
-        at != At || Has(report.Replica) || Reports.Length == MostReports ? null : this with { Reports = Reports.Add(report) };
+        at != At || Has(report.Replica) || Reports.Length == MaxReports ? null : this with { Reports = Reports.Add(report) };
 
     /// <summary>True if the latest report made the check undecided.</summary>
     public bool EndsInDoubt => IsUndecided && Reports is [.., var last] && Voters.Contains(last.Replica);
@@ -91,7 +91,7 @@ public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaI
         int hashFormat = reader.Count(int.MaxValue);
         var voters = new ReplicaId[reader.Count(reader.Remaining / 8)];
         for (int i = 0; i < voters.Length; i++) { voters[i] = new(reader.U64()); }
-        var reports = new StateReport[reader.Count(reader.Remaining / StateReport.LeastBytes)];
+        var reports = new StateReport[reader.Count(reader.Remaining / StateReport.MinBytes)];
         for (int i = 0; i < reports.Length; i++) { reports[i] = StateReport.Read(ref reader); }
         return reader.AtEnd && format == RecordFormat ? new(at, hashFormat, [.. voters], [.. reports]) : null;
     }

@@ -66,8 +66,8 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     private LogIndex _pendingSnapshot; // The index of the snapshot in transfer. Zero outside the snapshot state.
     private LogIndex _sentCommit; // The highest commit index sent. Each change of state caps it at Next - 1.
     private bool _probeSent; // In the probe state: true while the leader waits for a response.
-    private bool _knowsNothing; // True if the follower has no membership, and so needs a snapshot.
-    private ulong _life; // The id in the follower's latest Recall to this leader, or 0.
+    private bool _lacksMembership; // True if the follower has no membership, and so needs a snapshot.
+    private ulong _recallId; // The id in the follower's latest Recall to this leader, or 0.
 
     public ReplicaId Id => id;
 
@@ -142,7 +142,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// True if the follower cannot catch up from the log: the entry before <see cref="Next"/> is compacted, or the
     /// follower lacks the initial membership.
     /// </summary>
-    public bool NeedsSnapshot(RaftLog log) => _knowsNothing || Next.Previous < log.Compacted.Index;
+    public bool NeedsSnapshot(RaftLog log) => _lacksMembership || Next.Previous < log.Compacted.Index;
 
     /// <summary>Records that the leader sent an append that starts at <see cref="Next"/>.</summary>
     public void Sent(int entries, long bytes, LogIndex commit)
@@ -169,45 +169,45 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     public bool Accept(LogIndex index, bool counts)
     {
         Next = LogIndex.Max(Next, index.Next);
-        bool isCountedAnew = counts && index > Counted;
-        if (isCountedAnew) { Counted = index; }
-        if (index <= Match) { return isCountedAnew; }
+        bool countedAdvanced = counts && index > Counted;
+        if (countedAdvanced) { Counted = index; }
+        if (index <= Match) { return countedAdvanced; }
         Match = index;
         _probeSent = false;
-        _knowsNothing = false;
+        _lacksMembership = false;
         return true;
     }
 
     /// <summary>Handles a rejected append. Returns false if the rejection is stale.</summary>
-    /// <param name="refused">The previous index of the rejected append.</param>
+    /// <param name="rejected">The previous index of the rejected append.</param>
     /// <param name="hint">The last index at which the logs may match.</param>
-    public bool Refuse(LogIndex refused, LogIndex hint)
+    public bool Reject(LogIndex rejected, LogIndex hint)
     {
         // The replica has restarted and rejects an index that it had acknowledged, so its disk may have lost entries.
         // The paper assumes that this cannot happen; see Recall.md.
-        if (_life != 0 && refused <= Match && State != ProgressState.Snapshot)
+        if (_recallId != 0 && rejected <= Match && State != ProgressState.Snapshot)
         {
             Probes.ForgotWhatItConfirmed.Hit();
             Counted = LogIndex.Zero;
             Match = LogIndex.Zero; // The hint is not verified yet, so it must not count as a match.
-            Next = LogIndex.Max(Match.Next, LogIndex.Min(refused, hint.Next));
-            _knowsNothing = refused == LogIndex.Zero;
+            Next = LogIndex.Max(Match.Next, LogIndex.Min(rejected, hint.Next));
+            _lacksMembership = rejected == LogIndex.Zero;
             Enter(ProgressState.Probe);
             return true;
         }
 
         if (State == ProgressState.Replicate)
         {
-            if (refused <= Match) { return false; }
+            if (rejected <= Match) { return false; }
             BecomeProbe(pause: false);
             return true;
         }
 
-        if (State == ProgressState.Snapshot || Next.Previous != refused) { return false; }
+        if (State == ProgressState.Snapshot || Next.Previous != rejected) { return false; }
 
         // All logs match at index 0. A follower rejects that index only if it lacks the initial membership.
-        _knowsNothing = refused == LogIndex.Zero;
-        Next = LogIndex.Max(Match.Next, LogIndex.Min(refused, hint.Next));
+        _lacksMembership = rejected == LogIndex.Zero;
+        Next = LogIndex.Max(Match.Next, LogIndex.Min(rejected, hint.Next));
         _probeSent = false;
         return true;
     }
@@ -230,7 +230,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// Handles a heartbeat response. The follower is reachable, so the leader repeats an unanswered probe. If the
     /// follower is behind, an append or its acknowledgement may have been lost, so the leader sends another append.
     /// </summary>
-    public void HeardHeartbeat(LogIndex last)
+    public void HeartbeatAnswered(LogIndex last)
     {
         IsActive = true;
         _probeSent = false;
@@ -250,11 +250,11 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// Handles a <see cref="Recall"/>. A restarted replica may have lost entries that it acknowledged, so the leader
     /// probes it again.
     /// </summary>
-    /// <param name="life">The id in the request. A repeated id has no effect.</param>
-    public void Restarted(ulong life)
+    /// <param name="recallId">The id in the request. A repeated id has no effect.</param>
+    public void Restarted(ulong recallId)
     {
-        if (_life == life) { return; }
-        _life = life;
+        if (_recallId == recallId) { return; }
+        _recallId = recallId;
         if (State == ProgressState.Replicate) { BecomeProbe(pause: false); }
     }
 
@@ -276,7 +276,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// Records that the follower received the snapshot, and with it the membership. If it still lacks the membership,
     /// it rejects the next probe.
     /// </summary>
-    public void SnapshotArrived() => _knowsNothing = false;
+    public void SnapshotArrived() => _lacksMembership = false;
 
     /// <summary>Records that the transfer failed, so that probing resumes after <see cref="Match"/>.</summary>
     public void SnapshotFailed() => _pendingSnapshot = LogIndex.Zero;

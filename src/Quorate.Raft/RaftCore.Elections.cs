@@ -150,7 +150,7 @@ public sealed partial class RaftCore
     /// Handles a vote or pre-vote request. A learner responds too, because it may have been promoted without knowing
     /// it.
     /// </summary>
-    private void AnswerVote(RequestVote request)
+    private void HandleVoteRequest(RequestVote request)
     {
         bool free = _vote == request.From || (_vote.IsNone && _leader.IsNone) || (request.IsPreVote && request.Term > _term);
         bool upToDate = IsUpToDate(request.Last) && IsAtLeast(request.Last, _floor);
@@ -185,13 +185,13 @@ public sealed partial class RaftCore
     private static bool IsAtLeast(LogPosition one, LogPosition other) =>
         one.Term > other.Term || (one.Term == other.Term && one.Index >= other.Index);
 
-    private void CountVote(RequestVoteReply reply)
+    private void HandleVoteReply(RequestVoteReply reply)
     {
-        bool mine = (_role, reply.IsPreVote) is (Role.PreCandidate, true) or (Role.Candidate, false);
+        bool isForThisCampaign = (_role, reply.IsPreVote) is (Role.PreCandidate, true) or (Role.Candidate, false);
 
         // A granted pre-vote carries the term of the planned election. Replies for any other term are stale.
         Term expected = reply is { IsPreVote: true, Granted: true } ? _term.Next : _term;
-        if (!mine || reply.Term != expected) { return; }
+        if (!isForThisCampaign || reply.Term != expected) { return; }
         if (reply.Committed.Index > _commit && _log.Matches(reply.Committed))
         {
             Probes.LearnsFromVote.Hit();
@@ -260,7 +260,7 @@ public sealed partial class RaftCore
             if (!_transferee.IsNone) { Probes.TransferTimesOut.Hit(); }
             _transferee = ReplicaId.None; // Abort the transfer and accept proposals again.
             DropLeavingPeers();
-            if (_options.CheckQuorum && !HearsMajority())
+            if (_options.CheckQuorum && !CheckQuorumActive())
             {
                 Probes.NoQuorum.Hit();
                 BecomeFollower(_term, ReplicaId.None);
@@ -281,7 +281,7 @@ public sealed partial class RaftCore
     /// The quorum check (thesis, 6.2). Returns true if a quorum has responded since the last call, and resets the
     /// activity flags.
     /// </summary>
-    private bool HearsMajority()
+    private bool CheckQuorumActive()
     {
         bool heard = Reached(id => id == _id || Peer(id) is { IsActive: true } ? 1UL : 0UL) > 0;
         foreach (Progress peer in _peers) { peer.IsActive = false; }

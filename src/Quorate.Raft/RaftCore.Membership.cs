@@ -174,7 +174,7 @@ public sealed partial class RaftCore
         Invariant.Holds(problem is null, $"entry {entry} was proposed, but {problem}");
         _membership = next;
         if (change.Transition == JointTransition.Forced && entry.Term == _term) { _forced = null; }
-        if (_role == Role.Leader) { LeadNewMembership(); }
+        if (_role == Role.Leader) { UpdateLeaderForMembership(); }
     }
 
     /// <summary>
@@ -195,7 +195,7 @@ public sealed partial class RaftCore
         return new(header, request.IsPreVote, false, Committed);
     }
 
-    private void LeadNewMembership()
+    private void UpdateLeaderForMembership()
     {
         if (!_membership.IsVoter(_id) && !IsForcing)
         {
@@ -210,7 +210,7 @@ public sealed partial class RaftCore
         if (!_membership.IsVoter(_transferee)) { _transferee = ReplicaId.None; }
 
         // The new quorum may already have acknowledged more than the old one.
-        LeaderCommit();
+        AdvanceCommit();
         ConfirmReads();
     }
 

@@ -72,7 +72,7 @@ public sealed partial class RaftCore
 
         ulong token = persists || _messagesAfterPersist.Count > 0 ? _persists.Add(_term, _vote, _log.Saved) : 0;
         TakeCommitted();
-        Turn(ref _messages, ref _takenMessages);
+        SwapBuffers(ref _messages, ref _takenMessages);
         ImmutableArray<RaftMessage> messagesAfterPersist = [.. _messagesAfterPersist];
         _messagesAfterPersist.Clear();
         _reads.TakeOutput(out ReadOnlySpan<ReadState> reads, out ReadOnlySpan<ulong> droppedReads);
@@ -101,7 +101,7 @@ public sealed partial class RaftCore
         if (_role == Role.Leader)
         {
             // Like any follower, the leader counts toward the quorum only for its durable entries (thesis, 10.2.1).
-            if (Peer(_id) is { } self && self.Accept(_log.Durable, counts: true)) { LeaderCommit(); }
+            if (Peer(_id) is { } self && self.Accept(_log.Durable, counts: true)) { AdvanceCommit(); }
         }
         else if (_role == Role.Candidate && record.Term == _term && record.Vote == _id)
         {
@@ -150,7 +150,7 @@ public sealed partial class RaftCore
     /// <summary>
     /// Swaps two buffers: the filled one becomes the output, and the previous output is cleared for reuse.
     /// </summary>
-    internal static void Turn<T>(ref List<T> filled, ref List<T> taken)
+    internal static void SwapBuffers<T>(ref List<T> filled, ref List<T> taken)
     {
         (filled, taken) = (taken, filled);
         filled.Clear();

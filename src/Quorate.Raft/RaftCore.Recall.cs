@@ -22,19 +22,19 @@ public sealed partial class RaftCore
     // floor's entry may have restarted too, and may need RecallTimeouts before it can campaign.
     private const int FloorTimeouts = 2 * RecallTimeouts;
 
-    private readonly SortedDictionary<ReplicaId, RecallReply> _recalled = [];
-    private ulong _life; // Equals _run while the recall is in progress, and is 0 otherwise.
-    private ulong _run; // The incarnation id, unique to this start of the replica. 0 for a new replica.
+    private readonly SortedDictionary<ReplicaId, RecallReply> _recallReplies = [];
+    private ulong _recallId; // Equals _incarnation while the recall is in progress, and is 0 otherwise.
+    private ulong _incarnation; // The incarnation id, unique to this start of the replica. 0 for a new replica.
     private long _recallTicks; // Ticks since the recall began. After the recall, ticks without a leader.
 
     // The vote floor. The replica votes only for a candidate whose log reaches this position, and campaigns only if its
     // own log does. Invariant: _floor is at least as up to date as _promised.
     private LogPosition _floor;
     private LogPosition _promised; // The part of the floor that never expires. See RaftState.Promised.
-    private AppendEntriesReply? _withheldAnswer; // The acknowledgement to send when the recall ends.
+    private AppendEntriesReply? _withheldReply; // The acknowledgement to send when the recall ends.
 
     /// <summary>True while the restarted replica waits for the other voters' replies.</summary>
-    public bool IsRecalling => _life != 0;
+    public bool IsRecalling => _recallId != 0;
 
     /// <summary>The result of the recall. Null if there was none or it is still in progress.</summary>
     public RecallOutcome? Recalled { get; private set; }
@@ -54,10 +54,10 @@ public sealed partial class RaftCore
         _log.Durable >= _log.Compacted.Index && _log.TermAt(_log.Durable) is { } term ? new(_log.Durable, term) : _log.Compacted;
 
     /// <summary>Builds the reply to a <see cref="Recall"/>, without changing any state.</summary>
-    public RecallReply AnswerRecall(Recall question)
+    public RecallReply AnswerRecall(Recall request)
     {
         LogPosition last = IsAtLeast(_floor, _log.Last) ? _floor : _log.Last;
-        return new(HeaderTo(question.From), question.Life, last, _applied, _membership);
+        return new(HeaderTo(request.From), request.RequestId, last, _applied, _membership);
     }
 
     /// <summary>True while the replica waits for recall replies, or for its log to reach the vote floor.</summary>
@@ -69,22 +69,22 @@ public sealed partial class RaftCore
     /// </summary>
     public void WaivePromises()
     {
-        if (IsRecalling) { EndRecall(missing: VotersToAsk.Count(id => !_recalled.ContainsKey(id))); }
+        if (IsRecalling) { EndRecall(missing: VotersToAsk.Count(id => !_recallReplies.ContainsKey(id))); }
         _floor = _promised = LogPosition.Zero;
     }
 
-    private void BeginRecall(ulong life, LogPosition promised)
+    private void BeginRecall(ulong incarnation, LogPosition promised)
     {
         _promised = promised;
         _floor = promised;
 
         // A sole voter has no replica to ask, unless an unapplied change may add one. A replica without a membership
         // asks the leader once it hears from one.
-        _run = life;
+        _incarnation = incarnation;
         bool isAlone = _membership.Voters is [var only] && only == _id && !_membership.IsJoint && !HasUnappliedMembership;
-        if (life == 0 || isAlone) { return; }
-        _life = life;
-        AskVoters();
+        if (incarnation == 0 || isAlone) { return; }
+        _recallId = incarnation;
+        SendRecalls();
     }
 
     // Recall messages bypass the term checks, so that a returning replica does not disrupt the group.
@@ -92,16 +92,16 @@ public sealed partial class RaftCore
     {
         switch (message)
         {
-            case Recall question:
-                _asked[question.From] = _ticks;
-                if (_role == Role.Leader) { Peer(question.From)?.Restarted(question.Life); }
-                SendAfterPersist(AnswerRecall(question));
+            case Recall request:
+                _lastRecallTick[request.From] = _ticks;
+                if (_role == Role.Leader) { Peer(request.From)?.Restarted(request.RequestId); }
+                SendAfterPersist(AnswerRecall(request));
                 break;
-            case RecallReply reply when IsRecalling && reply.Life == _life:
-                _recalled[reply.From] = reply;
+            case RecallReply reply when IsRecalling && reply.RequestId == _recallId:
+                _recallReplies[reply.From] = reply;
                 if (HaveAllAnswered) { EndRecall(missing: 0); }
                 break;
-            case RecallReply reply when reply.Life == _sparing: NoteHolder(reply); break;
+            case RecallReply reply when reply.RequestId == _sparingId: HandleSparingReply(reply); break;
             default: break;
         }
     }
@@ -112,8 +112,8 @@ public sealed partial class RaftCore
         {
             _recallTicks++;
             if (HaveAllAnswered) { EndRecall(missing: 0); }
-            else if (_recallTicks >= RecallTimeouts * _options.ElectionTicks) { EndRecall(missing: VotersToAsk.Count(id => !_recalled.ContainsKey(id))); }
-            else if (_recallTicks % Math.Max(1, _options.HeartbeatTicks / 4) == 0) { AskVoters(); }
+            else if (_recallTicks >= RecallTimeouts * _options.ElectionTicks) { EndRecall(missing: VotersToAsk.Count(id => !_recallReplies.ContainsKey(id))); }
+            else if (_recallTicks % Math.Max(1, _options.HeartbeatTicks / 4) == 0) { SendRecalls(); }
         }
         else if (_floor != _promised)
         {
@@ -125,15 +125,15 @@ public sealed partial class RaftCore
         }
     }
 
-    private void AskVoters()
+    private void SendRecalls()
     {
         foreach (ReplicaId voter in VotersToAsk)
         {
-            if (!_recalled.ContainsKey(voter)) { Send(new Recall(HeaderTo(voter), _life)); }
+            if (!_recallReplies.ContainsKey(voter)) { Send(new Recall(HeaderTo(voter), _recallId)); }
         }
     }
 
-    private bool HaveAllAnswered => !NewestMembership.Voters.IsEmpty && VotersToAsk.All(_recalled.ContainsKey) && !HasUnappliedMembership;
+    private bool HaveAllAnswered => !NewestMembership.Voters.IsEmpty && VotersToAsk.All(_recallReplies.ContainsKey) && !HasUnappliedMembership;
 
     // A replica without a membership asks the current leader, whose reply contains the membership.
     private IEnumerable<ReplicaId> VotersToAsk
@@ -152,7 +152,7 @@ public sealed partial class RaftCore
         get
         {
             (LogIndex applied, Membership newest) = (_applied, _membership);
-            foreach (RecallReply reply in _recalled.Values)
+            foreach (RecallReply reply in _recallReplies.Values)
             {
                 if (reply.Applied > applied) { (applied, newest) = (reply.Applied, reply.Membership); }
             }
@@ -165,7 +165,7 @@ public sealed partial class RaftCore
     {
         LogPosition before = _log.Last;
         Term term = _term;
-        foreach (RecallReply reply in _recalled.Values)
+        foreach (RecallReply reply in _recallReplies.Values)
         {
             if (IsAtLeast(reply.Last, _floor)) { _floor = reply.Last; }
             if (reply.Term > term) { term = reply.Term; }
@@ -174,17 +174,17 @@ public sealed partial class RaftCore
         if (missing > 0) { Probes.RecallGaveUp.Hit(); }
         if (!IsAtLeast(before, _floor) || term > _term) { Probes.RecalledMore.Hit(); }
         Recalled = new(term, _floor, before, missing);
-        _life = 0;
+        _recallId = 0;
         _recallTicks = 0;
-        _recalled.Clear();
-        AppendEntriesReply? withheld = _withheldAnswer;
+        _recallReplies.Clear();
+        AppendEntriesReply? withheld = _withheldReply;
         if (term > _term) { BecomeFollower(term, ReplicaId.None); }
 
         // The replica may have voted in this term and lost the record. A vote for itself, without a campaign, keeps it
         // from voting a second time.
         if (_vote.IsNone) { _vote = _id; }
         if (withheld is { } answer && answer.Term == _term) { SendAfterPersist(answer); }
-        _withheldAnswer = null;
+        _withheldReply = null;
     }
 }
 

@@ -13,7 +13,7 @@ public sealed partial class RaftCore
     private LogIndex _heardCommit; // The highest commit index in any append received. It may exceed the log.
 
     // The index up to which this incarnation has matched its log with the current term's leader. Reset with the term.
-    private LogIndex _sharedWithLeader;
+    private LogIndex _matchedWithLeader;
 
     // On the leader: all replicas sorted by id, including the leader and those that are leaving. Empty otherwise.
     private ImmutableArray<Progress> _peers = [];
@@ -64,21 +64,21 @@ public sealed partial class RaftCore
     }
 
     /// <summary>Handles <see cref="AppendEntries"/> on a follower (Raft paper, figure 2).</summary>
-    private void FollowAppend(AppendEntries append)
+    private void HandleAppend(AppendEntries append)
     {
         _heardCommit = LogIndex.Max(_heardCommit, append.Commit);
         if (append.Previous.Index < _commit)
         {
             // By Leader Completeness, the committed entries match the leader's. The leader can continue after them.
-            AnswerAppend(append.From, _commit);
+            AcknowledgeAppend(append.From, _commit);
         }
-        else if (_log.Matches(append.Previous) && !IsBlank)
+        else if (_log.Matches(append.Previous) && !LacksMembership)
         {
             AppendFromLeader(append.Entries);
 
             // Commit no further than the last entry in the message, because later entries may not match the leader's.
             CommitTo(LogIndex.Min(append.Commit, append.LastIndex));
-            AnswerAppend(append.From, append.LastIndex);
+            AcknowledgeAppend(append.From, append.LastIndex);
         }
         else
         {
@@ -91,16 +91,16 @@ public sealed partial class RaftCore
     /// True for a joining replica. No log entry contains the initial membership, so the replica rejects an append at
     /// index 0, which makes the leader send a snapshot.
     /// </summary>
-    private bool IsBlank => _membership.Voters.IsEmpty && _log.LastIndex == LogIndex.Zero;
+    private bool LacksMembership => _membership.Voters.IsEmpty && _log.LastIndex == LogIndex.Zero;
 
-    private void AnswerAppend(ReplicaId leader, LogIndex shared)
+    private void AcknowledgeAppend(ReplicaId leader, LogIndex matched)
     {
-        _sharedWithLeader = LogIndex.Max(_sharedWithLeader, shared);
-        var answer = new AppendEntriesReply(HeaderTo(leader), true, shared, LogPosition.Zero);
+        _matchedWithLeader = LogIndex.Max(_matchedWithLeader, matched);
+        var answer = new AppendEntriesReply(HeaderTo(leader), true, matched, LogPosition.Zero);
         if (IsRecalling)
         {
-            _withheldAnswer = answer;
-            SendAfterPersist(new HoldsUncounted(HeaderTo(leader), shared));
+            _withheldReply = answer;
+            SendAfterPersist(new HoldsUncounted(HeaderTo(leader), matched));
             return;
         }
 
@@ -126,19 +126,19 @@ public sealed partial class RaftCore
         _persists.CutAfter(keep);
     }
 
-    private void FollowHeartbeat(Heartbeat heartbeat)
+    private void HandleHeartbeat(Heartbeat heartbeat)
     {
         // A heartbeat's commit index never exceeds what this follower has acknowledged. After a restart, however, the
         // disk may be stale, so the follower commits only entries that this incarnation has matched with the leader.
-        LogIndex compared = _run != 0 ? _sharedWithLeader : _log.LastIndex;
-        CommitTo(LogIndex.Min(heartbeat.Commit, compared));
-        if (heartbeat.Commit > LogIndex.Max(compared, _commit))
+        LogIndex matched = _incarnation != 0 ? _matchedWithLeader : _log.LastIndex;
+        CommitTo(LogIndex.Min(heartbeat.Commit, matched));
+        if (heartbeat.Commit > LogIndex.Max(matched, _commit))
         {
             // The leader's match index comes from an earlier incarnation: the Recall was lost, or an old
             // acknowledgement arrived after it. The leader may have nothing to send, and this follower cannot commit.
             // Repeat the Recall and reject the index, so that the leader probes again.
             Probes.ConfirmedByLastRun.Hit();
-            Send(new Recall(HeaderTo(heartbeat.From), _run));
+            Send(new Recall(HeaderTo(heartbeat.From), _incarnation));
             LogPosition hint = _log.LastAtMost(heartbeat.Commit, heartbeat.Term);
             SendAfterPersist(new AppendEntriesReply(HeaderTo(heartbeat.From), false, heartbeat.Commit, hint));
         }
@@ -148,7 +148,7 @@ public sealed partial class RaftCore
         Send(new HeartbeatReply(HeaderTo(heartbeat.From), IsRecalling ? 0 : heartbeat.ReadRound));
     }
 
-    private void LeadAppendReply(AppendEntriesReply reply)
+    private void HandleAppendReply(AppendEntriesReply reply)
     {
         // Ignore unknown senders, and an index beyond the log, which cannot answer an append of this leader.
         if (Peer(reply.From) is not { } peer || reply.Index > _log.LastIndex) { return; }
@@ -158,27 +158,27 @@ public sealed partial class RaftCore
             // The hint's term lets the leader skip all its entries of later terms in one step (Raft paper, end of 5.3).
             LogIndex hint = _log.LastAtMost(reply.Hint.Index, reply.Hint.Term).Index;
             if (hint.Next < reply.Index) { Probes.SkipsTerms.Hit(); }
-            peer.Refuse(reply.Index, hint);
+            peer.Reject(reply.Index, hint);
             return;
         }
 
-        LeadAccepted(reply.From, reply.Index, counts: true);
+        HandleAcknowledgement(reply.From, reply.Index, counts: true);
     }
 
-    private void LeadAccepted(ReplicaId from, LogIndex index, bool counts)
+    private void HandleAcknowledgement(ReplicaId from, LogIndex index, bool counts)
     {
         if (Peer(from) is not { } peer || index > _log.LastIndex) { return; }
         peer.IsActive = true;
-        bool isNews = peer.Accept(index, counts);
-        if (isNews || (peer.State == ProgressState.Probe && peer.Match == index)) { peer.AfterAccept(index, _log); }
-        if (isNews) { LeaderCommit(); }
+        bool advanced = peer.Accept(index, counts);
+        if (advanced || (peer.State == ProgressState.Probe && peer.Match == index)) { peer.AfterAccept(index, _log); }
+        if (advanced) { AdvanceCommit(); }
         FinishTransferIfCaughtUp(peer);
     }
 
-    private void LeadHeartbeatReply(HeartbeatReply reply)
+    private void HandleHeartbeatReply(HeartbeatReply reply)
     {
         if (Peer(reply.From) is not { } peer) { return; }
-        peer.HeardHeartbeat(_log.LastIndex);
+        peer.HeartbeatAnswered(_log.LastIndex);
         if (reply.ReadRound > peer.ReadRound && reply.ReadRound <= _reads.LastRound)
         {
             peer.ReadRound = reply.ReadRound;
@@ -190,7 +190,7 @@ public sealed partial class RaftCore
     /// Advances the commit index to the highest index that a quorum stores, if that entry is from the current term.
     /// Entries of earlier terms commit only together with such an entry (Raft paper, 5.4.2 and figure 8).
     /// </summary>
-    private void LeaderCommit()
+    private void AdvanceCommit()
     {
         var index = new LogIndex(Reached(_indexHeld));
         if (index <= _commit) { return; }

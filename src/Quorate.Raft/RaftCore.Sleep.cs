@@ -22,9 +22,9 @@ public sealed partial class RaftCore
     /// <returns>True if the host may stop ticking this replica until it wakes.</returns>
     public bool TryFallAsleep(Func<ReplicaId, bool> hears)
     {
-        bool mayRest = IsSleepDue && IsQuiet && HasCommittedInTerm && !_membership.IsJoint &&
+        bool maySleep = IsSleepDue && IsIdle && HasCommittedInTerm && !_membership.IsJoint &&
             _transferee.IsNone && _reads.OpenRound == 0 && !HasReady && Quorum.Reached(_membership, id => id == _id || hears(id) ? 1UL : 0UL) > 0;
-        if (!mayRest) { return false; }
+        if (!maySleep) { return false; }
         foreach (Progress peer in _peers)
         {
             bool isBehind = peer.Id != _id && hears(peer.Id) && (peer.State != ProgressState.Replicate || peer.Counted != _commit);
@@ -34,7 +34,7 @@ public sealed partial class RaftCore
         // An unreachable follower is woken, or wakes the leader, when its node returns.
         foreach (Progress peer in _peers)
         {
-            if (peer.Id != _id && hears(peer.Id)) { Send(new Heartbeat(HeaderTo(peer.Id), _commit, Heartbeat.GoodNight)); }
+            if (peer.Id != _id && hears(peer.Id)) { Send(new Heartbeat(HeaderTo(peer.Id), _commit, Heartbeat.SleepRound)); }
         }
 
         return true;
@@ -54,10 +54,10 @@ public sealed partial class RaftCore
     /// True if the host may stop ticking this replica until it wakes. If false, the host passes the heartbeat to
     /// <see cref="Step"/>, and the response wakes the leader.
     /// </returns>
-    public bool TryFollowIntoSleep(Heartbeat goodNight)
+    public bool TryFollowIntoSleep(Heartbeat heartbeat)
     {
-        bool sleeps = goodNight.To == _id && goodNight.Term == _term && _role == Role.Follower && _leader == goodNight.From &&
-            goodNight.Commit == _commit && IsQuiet && !HasReady;
+        bool sleeps = heartbeat.To == _id && heartbeat.Term == _term && _role == Role.Follower && _leader == heartbeat.From &&
+            heartbeat.Commit == _commit && IsIdle && !HasReady;
         if (sleeps) { _electionElapsed = 0; }
         return sleeps;
     }
@@ -86,6 +86,6 @@ public sealed partial class RaftCore
     }
 
     // True if every entry is committed, applied and durable, and no recall or sparing request is in progress.
-    private bool IsQuiet =>
-        _log.LastIndex == _commit && _applied == _commit && _log.Durable == _commit && _persists.IsEmpty && !IsRecalling && _sparing == 0;
+    private bool IsIdle =>
+        _log.LastIndex == _commit && _applied == _commit && _log.Durable == _commit && _persists.IsEmpty && !IsRecalling && _sparingId == 0;
 }

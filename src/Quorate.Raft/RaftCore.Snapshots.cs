@@ -62,11 +62,11 @@ public sealed partial class RaftCore
         peer.BecomeProbe(pause: true);
     }
 
-    private void FollowSnapshot(MessageHeader header, SnapshotMeta snapshot)
+    private void HandleSnapshot(MessageHeader header, SnapshotMeta snapshot)
     {
         if (snapshot.Position.Index <= _commit)
         {
-            AnswerAppend(header.From, _commit);
+            AcknowledgeAppend(header.From, _commit);
         }
         else if (_log.Matches(snapshot.Position))
         {
@@ -75,12 +75,12 @@ public sealed partial class RaftCore
             // The log already contains everything in the snapshot. A snapshot includes only committed entries, so
             // commit up to its position and keep the log.
             CommitTo(snapshot.Position.Index);
-            AnswerAppend(header.From, snapshot.Position.Index);
+            AcknowledgeAppend(header.From, snapshot.Position.Index);
         }
         else
         {
             Restore(snapshot);
-            AnswerAppend(header.From, snapshot.Position.Index);
+            AcknowledgeAppend(header.From, snapshot.Position.Index);
         }
     }
 

@@ -9,17 +9,17 @@ namespace Quorate.Raft;
 public sealed partial class RaftCore
 {
     // The tick of each peer's last Recall. Such a peer may have lost its log, or may be about to discard it.
-    private readonly SortedDictionary<ReplicaId, long> _asked = [];
+    private readonly SortedDictionary<ReplicaId, long> _lastRecallTick = [];
 
-    // The tick at which each peer last reported that it has reached _toHold and _toApply.
-    private readonly SortedDictionary<ReplicaId, long> _held = [];
+    // The tick at which each peer last reported that it has reached _requiredLast and _requiredApplied.
+    private readonly SortedDictionary<ReplicaId, long> _caughtUpTick = [];
 
     // The id of the sparing request, or 0 if there is none. The next three fields record the tick, the last entry and
     // the applied index at the time of the request.
-    private ulong _sparing;
+    private ulong _sparingId;
     private long _sparingSince;
-    private LogPosition _toHold;
-    private LogIndex _toApply;
+    private LogPosition _requiredLast;
+    private LogIndex _requiredApplied;
 
     /// <summary>
     /// True once a quorum of other voters has stored and applied everything that this replica had at the time of
@@ -34,46 +34,48 @@ public sealed partial class RaftCore
             int needed = Math.Min((_membership.Voters.Length / 2) + 1, others);
             bool hasHeardOthersAsk = _ticks - _sparingSince > _options.HeartbeatTicks;
             return needed > 0 && hasHeardOthersAsk && !_membership.IsJoint &&
-                _membership.Voters.Count(id => IsRecent(_held, id) && (id > _id || !IsRecent(_asked, id))) >= needed;
+                _membership.Voters.Count(id =>
+                    IsRecent(_caughtUpTick, id) && (id > _id || !IsRecent(_lastRecallTick, id))) >= needed;
         }
     }
 
     /// <summary>Starts polling the other voters. Polling continues until this replica stops.</summary>
-    /// <param name="question">A unique, nonzero id for the request.</param>
-    public void AskToBeSpared(ulong question)
+    /// <param name="request">A unique, nonzero id for the request.</param>
+    public void AskToBeSpared(ulong request)
     {
-        _sparing = question;
+        _sparingId = request;
         _sparingSince = _ticks;
-        _toHold = _log.Last;
-        _toApply = _applied;
-        AskHolders();
+        _requiredLast = _log.Last;
+        _requiredApplied = _applied;
+        SendSparingRequests();
     }
 
     /// <summary>
     /// True if another replica can replace this one as leader: it has everything that this replica had at the time of
     /// <see cref="AskToBeSpared"/>, and has not recently sent a <see cref="Recall"/> itself.
     /// </summary>
-    public bool CanTakeOver(ReplicaId other) => IsRecent(_held, other) && !IsRecent(_asked, other);
+    public bool CanTakeOver(ReplicaId other) => IsRecent(_caughtUpTick, other) && !IsRecent(_lastRecallTick, other);
 
     private bool IsRecent(SortedDictionary<ReplicaId, long> times, ReplicaId id) =>
         times.TryGetValue(id, out long tick) && _ticks - tick < _options.ElectionTicks;
 
-    private void NoteHolder(RecallReply reply)
+    private void HandleSparingReply(RecallReply reply)
     {
-        if (IsAtLeast(reply.Last, _toHold) && reply.Applied >= _toApply) { _held[reply.From] = _ticks; }
-        else { _held.Remove(reply.From); } // The peer may have lost entries since its last reply.
+        bool isCaughtUp = IsAtLeast(reply.Last, _requiredLast) && reply.Applied >= _requiredApplied;
+        if (isCaughtUp) { _caughtUpTick[reply.From] = _ticks; }
+        else { _caughtUpTick.Remove(reply.From); } // The peer may have lost entries since its last reply.
     }
 
     private void TickSparing()
     {
-        if (_sparing != 0 && _ticks % _options.HeartbeatTicks == 0) { AskHolders(); }
+        if (_sparingId != 0 && _ticks % _options.HeartbeatTicks == 0) { SendSparingRequests(); }
     }
 
-    private void AskHolders()
+    private void SendSparingRequests()
     {
         foreach (ReplicaId voter in _membership.All)
         {
-            if (voter != _id && _membership.IsVoter(voter)) { Send(new Recall(HeaderTo(voter), _sparing)); }
+            if (voter != _id && _membership.IsVoter(voter)) { Send(new Recall(HeaderTo(voter), _sparingId)); }
         }
     }
 }

@@ -71,8 +71,8 @@ public sealed partial class RaftCore
         _indexHeld = HeldBy;
         _roundConfirmed = ConfirmedBy;
         _voteOf = VoteOf;
-        DrawElectionTimeout();
-        BeginRecall(state.Life, state.Promised);
+        RandomizeElectionTimeout();
+        BeginRecall(state.Incarnation, state.Promised);
     }
 
     /// <summary>A copy of the replica's state, for the host and for monitoring.</summary>
@@ -116,12 +116,12 @@ public sealed partial class RaftCore
     /// </remarks>
     public LogIndex DurableIndex => _log.Durable;
 
-    /// <summary>Returns up to <paramref name="most"/> entries from the end of the log, in log order.</summary>
-    public IReadOnlyList<LogEntry> Tail(int most)
+    /// <summary>Returns up to <paramref name="maxEntries"/> entries from the end of the log, in log order.</summary>
+    public IReadOnlyList<LogEntry> Tail(int maxEntries)
     {
         var entries = new List<LogEntry>();
         long held = LastIndex - _log.Compacted.Index;
-        _log.CopyTo(entries, _log.FirstIndex + (int)Math.Max(0, held - most), LastIndex);
+        _log.CopyTo(entries, _log.FirstIndex + (int)Math.Max(0, held - maxEntries), LastIndex);
         return entries;
     }
 
@@ -154,7 +154,7 @@ public sealed partial class RaftCore
 
         if (message.Term < _term)
         {
-            AnswerStale(message);
+            HandleStaleTerm(message);
             return;
         }
 
@@ -185,17 +185,17 @@ public sealed partial class RaftCore
         if (message.IsFromLeader) { AcknowledgeLeader(message); }
         switch (message)
         {
-            case RequestVote request: AnswerVote(request); break;
-            case AppendEntries append: FollowAppend(append); break;
-            case Heartbeat heartbeat: FollowHeartbeat(heartbeat); break;
-            case InstallSnapshot install: FollowSnapshot(install.Header, install.Snapshot); break;
+            case RequestVote request: HandleVoteRequest(request); break;
+            case AppendEntries append: HandleAppend(append); break;
+            case Heartbeat heartbeat: HandleHeartbeat(heartbeat); break;
+            case InstallSnapshot install: HandleSnapshot(install.Header, install.Snapshot); break;
             case TimeoutNow now: CampaignForTransfer(now.Pins); break;
             case ReadIndexReply reply: _reads.Answered(new ReadState(reply.Context, reply.Index)); break;
-            case RequestVoteReply reply: CountVote(reply); break;
+            case RequestVoteReply reply: HandleVoteReply(reply); break;
             case AppendEntriesReply or HoldsUncounted or HeartbeatReply or TransferRequest or ReadIndexRequest when _role != Role.Leader: break;
-            case AppendEntriesReply reply: LeadAppendReply(reply); break;
-            case HoldsUncounted holds: LeadAccepted(holds.From, holds.Index, counts: false); break;
-            case HeartbeatReply reply: LeadHeartbeatReply(reply); break;
+            case AppendEntriesReply reply: HandleAppendReply(reply); break;
+            case HoldsUncounted holds: HandleAcknowledgement(holds.From, holds.Index, counts: false); break;
+            case HeartbeatReply reply: HandleHeartbeatReply(reply); break;
             case TransferRequest request: TransferLeadership(request.Transferee); break;
             case ReadIndexRequest request: _reads.Wait(new WaitingRead(request.From, request.Context)); break;
             default: throw Invariant.Unreachable(message);
@@ -267,7 +267,7 @@ public sealed partial class RaftCore
     /// Responds to a message from an earlier term if its sender needs the current term to make progress (Raft paper,
     /// 5.1).
     /// </summary>
-    private void AnswerStale(RaftMessage message)
+    private void HandleStaleTerm(RaftMessage message)
     {
         switch (message)
         {
@@ -311,8 +311,8 @@ public sealed partial class RaftCore
         {
             _term = term;
             _vote = ReplicaId.None;
-            _sharedWithLeader = LogIndex.Zero;
-            _withheldAnswer = null;
+            _matchedWithLeader = LogIndex.Zero;
+            _withheldReply = null;
         }
 
         _leader = ReplicaId.None;
@@ -326,10 +326,10 @@ public sealed partial class RaftCore
         _pendingMembership = LogIndex.Zero;
         _uncommittedBytes = 0;
         _reads.Drop(_id);
-        DrawElectionTimeout();
+        RandomizeElectionTimeout();
     }
 
-    private void DrawElectionTimeout() => _electionTimeout = _options.ElectionTicks + _random.Below(_options.ElectionTicks);
+    private void RandomizeElectionTimeout() => _electionTimeout = _options.ElectionTicks + _random.Below(_options.ElectionTicks);
 
     private MessageHeader HeaderTo(ReplicaId to) => new(_shard, _id, to, _term);
 }

@@ -14,9 +14,9 @@ namespace Quorate.Raft;
 /// </remarks>
 internal sealed class RaftLog
 {
-    private const int LeastEntries = 16; // The initial capacity of the ring.
+    private const int MinCapacity = 16; // The initial capacity of the ring.
 
-    private LogEntry[] _ring = new LogEntry[LeastEntries]; // Its length is always a power of two.
+    private LogEntry[] _ring = new LogEntry[MinCapacity]; // Its length is always a power of two.
     private int _head; // The slot of the entry at FirstIndex.
     private int _count;
     private ImmutableArray<LogEntry> _lastSlice = []; // The last result of Slice. Cleared when entries are removed.
@@ -120,13 +120,13 @@ internal sealed class RaftLog
 
         Compacted = compacted;
         _lastSlice = [];
-        if (_count == 0 && _ring.Length > LeastEntries) { (_ring, _head) = (new LogEntry[LeastEntries], 0); }
+        if (_count == 0 && _ring.Length > MinCapacity) { (_ring, _head) = (new LogEntry[MinCapacity], 0); }
     }
 
     /// <summary>Replaces the whole log with a received snapshot, which the host must still make durable.</summary>
     public void Restore(LogPosition snapshot)
     {
-        _ring = new LogEntry[LeastEntries];
+        _ring = new LogEntry[MinCapacity];
         _head = 0;
         _count = 0;
         Bytes = 0;

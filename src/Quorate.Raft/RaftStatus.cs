@@ -27,7 +27,7 @@ public sealed record RaftState(HardState HardState, SnapshotMeta Snapshot, Immut
     /// The incarnation id, which is unique to this start of the replica. A nonzero id starts a recall (Recall.md). It
     /// is 0 for a new replica, which cannot have voted or acknowledged entries.
     /// </summary>
-    public ulong Life { get; init; }
+    public ulong Incarnation { get; init; }
 
     /// <summary>
     /// The last position of a log that this replica discarded because its files were corrupt, or zero. The replica

@@ -97,8 +97,8 @@ internal sealed class ReadRounds
     /// <summary>Takes the results for the host. The spans are valid until the next call.</summary>
     public void TakeOutput(out ReadOnlySpan<ReadState> answered, out ReadOnlySpan<ulong> refused)
     {
-        RaftCore.Turn(ref _answered, ref _takenAnswered);
-        RaftCore.Turn(ref _refused, ref _takenRefused);
+        RaftCore.SwapBuffers(ref _answered, ref _takenAnswered);
+        RaftCore.SwapBuffers(ref _refused, ref _takenRefused);
         answered = CollectionsMarshal.AsSpan(_takenAnswered);
         refused = CollectionsMarshal.AsSpan(_takenRefused);
     }

@@ -80,7 +80,7 @@ public sealed record Heartbeat(MessageHeader Header, LogIndex Commit, ulong Read
     /// A reserved round number that tells the follower to sleep (see Sleep.md). A follower that cannot sleep, or whose
     /// release does not know this number, responds as usual, which wakes the leader.
     /// </summary>
-    public const ulong GoodNight = (1UL << 62) - 1;
+    public const ulong SleepRound = (1UL << 62) - 1;
 
     /// <inheritdoc/>
     public override bool IsFromLeader => true;
@@ -159,19 +159,19 @@ public sealed record ReadIndexReply(MessageHeader Header, ulong Context, LogInde
 /// its disk may have lost (Recall.md). A replica with corrupt files sends it before it is rebuilt (Sparing.md).
 /// </summary>
 /// <param name="Header">The header, with the sender's term. The receiver does not adopt that term.</param>
-/// <param name="Life">The sender's incarnation id, or the id of its sparing request. The reply returns it.</param>
-public sealed record Recall(MessageHeader Header, ulong Life) : RaftMessage(Header);
+/// <param name="RequestId">The sender's incarnation id, or the id of its sparing request. The reply returns it.</param>
+public sealed record Recall(MessageHeader Header, ulong RequestId) : RaftMessage(Header);
 
 /// <summary>
 /// The response to a <see cref="Recall"/>. It is sent after the sender's pending writes are durable, so it remains true
 /// if the sender crashes.
 /// </summary>
 /// <param name="Header">The header, with the sender's term.</param>
-/// <param name="Life">The id from the request.</param>
+/// <param name="RequestId">The id from the request.</param>
 /// <param name="Last">The sender's last entry, or its vote floor if that is more up to date.</param>
 /// <param name="Applied">The sender's applied index.</param>
 /// <param name="Membership">The membership as of that index.</param>
-public sealed record RecallReply(MessageHeader Header, ulong Life, LogPosition Last, LogIndex Applied, Membership Membership)
+public sealed record RecallReply(MessageHeader Header, ulong RequestId, LogPosition Last, LogIndex Applied, Membership Membership)
     : RaftMessage(Header);
 
 /// <summary>

@@ -14,7 +14,7 @@ public static class RaftMessageCodec
     /// </summary>
     public const ulong MaxNumber = 1UL << 62;
 
-    private const int LeastEntryBytes = 3; // One byte each for the term, the kind and the payload length.
+    private const int MinEntryBytes = 3; // One byte each for the term, the kind and the payload length.
 
     /// <summary>
     /// The first byte of a message. These values are part of the wire format: never change them, only add new ones.
@@ -99,7 +99,7 @@ public static class RaftMessageCodec
                 break;
             case Recall recall:
                 Start(Kind.Recall, recall, writer);
-                writer.VarUInt(recall.Life);
+                writer.VarUInt(recall.RequestId);
                 break;
             case HoldsUncounted holds:
                 Start(Kind.HoldsUncounted, holds, writer);
@@ -107,7 +107,7 @@ public static class RaftMessageCodec
                 break;
             case RecallReply reply:
                 Start(Kind.RecallReply, reply, writer);
-                writer.VarUInt(reply.Life);
+                writer.VarUInt(reply.RequestId);
                 EncodePosition(reply.Last, writer);
                 writer.VarUInt(reply.Applied.Value);
                 MembershipCodec.Encode(reply.Membership, writer);
@@ -183,7 +183,7 @@ public static class RaftMessageCodec
     {
         LogPosition previous = ReadPosition(ref reader);
         LogIndex commit = ReadIndex(ref reader);
-        int count = reader.Count(reader.Remaining / LeastEntryBytes);
+        int count = reader.Count(reader.Remaining / MinEntryBytes);
         var entries = new LogEntry[count];
         Span<int> lengths = count <= 256 ? stackalloc int[count] : new int[count];
         long total = 0;
@@ -218,11 +218,11 @@ public static class RaftMessageCodec
 
     private static RecallReply? DecodeRecallReply(MessageHeader header, ref ByteReader reader)
     {
-        ulong life = reader.VarUInt();
+        ulong requestId = reader.VarUInt();
         LogPosition last = ReadPosition(ref reader);
         LogIndex applied = ReadIndex(ref reader);
         bool valid = MembershipCodec.TryDecode(ref reader, out Membership? membership) && last.Term <= header.Term;
-        return valid ? new RecallReply(header, life, last, applied, membership!) : null;
+        return valid ? new RecallReply(header, requestId, last, applied, membership!) : null;
     }
 
     private static LogPosition ReadPosition(ref ByteReader reader) => new(ReadIndex(ref reader), ReadTerm(ref reader));

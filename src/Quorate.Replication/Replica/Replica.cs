@@ -111,7 +111,7 @@ internal sealed partial class Replica
             ReadAppliedRecords();
             _raft = new(Shard, Id, Config.Raft, StateFrom(recovered, membership) with
             {
-                Life = life,
+                Incarnation = life,
                 Promised = mark?.Promised ?? LogPosition.Zero,
             }, random);
         }
@@ -680,7 +680,7 @@ internal sealed partial class Replica
     // Heartbeats and votes never wait behind entries. The extra heartbeats of reads do, because the leader repeats a
     // probe for each reply, and would fill the link with copies of a probe that is still queued.
     private bool IsUrgent(RaftMessage message) => message is Heartbeat heartbeat
-        ? _isHeartbeatDue || heartbeat.ReadRound is 0 or Heartbeat.GoodNight
+        ? _isHeartbeatDue || heartbeat.ReadRound is 0 or Heartbeat.SleepRound
         : message is HeartbeatReply or RequestVote or RequestVoteReply;
 
     /// <inheritdoc cref="ReplicaMembers.PlaceOf"/>

@@ -73,7 +73,7 @@ internal sealed class ReplicaSleep(
     /// <summary>Returns true if the message is the leader's announcement of sleep, and the replica follows.</summary>
     public bool TryFollowLeader(RaftMessage message)
     {
-        if (message is not Heartbeat { ReadRound: Heartbeat.GoodNight } announcement) { return false; }
+        if (message is not Heartbeat { ReadRound: Heartbeat.SleepRound } announcement) { return false; }
         if (replica.IsTombstoned) { return false; }
         if (!replica.IsIdle) { return false; }
         if (!raft.TryFollowIntoSleep(announcement)) { return false; }

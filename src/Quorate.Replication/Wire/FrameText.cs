@@ -80,8 +80,8 @@ public static class FrameText
         TransferRequest transfer => $"TransferRequest term {transfer.Term} to {transfer.Transferee}",
         ReadIndexRequest read => $"ReadIndexRequest term {read.Term} context {read.Context:x}",
         HoldsUncounted holds => $"HoldsUncounted term {holds.Term}: up to {holds.Index}",
-        Recall recall => $"Recall term {recall.Term} life {recall.Life:x}",
-        RecallReply reply => $"RecallReply term {reply.Term} life {reply.Life:x} last {reply.Last}, members as of {reply.Applied}",
+        Recall recall => $"Recall term {recall.Term} life {recall.RequestId:x}",
+        RecallReply reply => $"RecallReply term {reply.Term} life {reply.RequestId:x} last {reply.Last}, members as of {reply.Applied}",
         ReadIndexReply read => $"ReadIndexReply term {read.Term} context {read.Context:x} at {read.Index}",
         _ => $"{message.GetType().Name} term {message.Term}",
     };

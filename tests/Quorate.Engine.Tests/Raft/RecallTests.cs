@@ -264,7 +264,7 @@ public sealed class RecallTests
     public void Promises_outlive_the_log()
     {
         var options = new RaftOptions();
-        RaftState blank = RaftState.Joining with { HardState = new(new(5), default, default), Life = 1, Promised = At(9, 5) };
+        RaftState blank = RaftState.Joining with { HardState = new(new(5), default, default), Incarnation = 1, Promised = At(9, 5) };
         var core = new RaftCore(TestReplica.Shard, new(1), options, blank, new Prng(1));
         Assert.Equal(At(9, 5), core.AnswerRecall(new Recall(From(3, 5), 7)).Last);
         for (int tick = 0; tick < 20 * options.ElectionTicks; tick++) { core.Tick(); }

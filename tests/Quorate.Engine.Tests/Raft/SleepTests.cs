@@ -35,10 +35,10 @@ public sealed class SleepTests
         TestCluster cluster = Elected(new());
         RaftCore follower = cluster[2].Core;
         var header = new MessageHeader(TestReplica.Shard, new(1), new(2), follower.Term);
-        Assert.True(follower.TryFollowIntoSleep(new(header, follower.Commit, Heartbeat.GoodNight)));
-        Assert.False(follower.TryFollowIntoSleep(new(header, follower.Commit.Next, Heartbeat.GoodNight)));
-        Assert.False(follower.TryFollowIntoSleep(new(header with { From = new(3) }, follower.Commit, Heartbeat.GoodNight)));
-        Assert.False(follower.TryFollowIntoSleep(new(header with { Term = follower.Term.Next }, follower.Commit, Heartbeat.GoodNight)));
+        Assert.True(follower.TryFollowIntoSleep(new(header, follower.Commit, Heartbeat.SleepRound)));
+        Assert.False(follower.TryFollowIntoSleep(new(header, follower.Commit.Next, Heartbeat.SleepRound)));
+        Assert.False(follower.TryFollowIntoSleep(new(header with { From = new(3) }, follower.Commit, Heartbeat.SleepRound)));
+        Assert.False(follower.TryFollowIntoSleep(new(header with { Term = follower.Term.Next }, follower.Commit, Heartbeat.SleepRound)));
     }
 
     private static TestCluster Elected(RaftOptions options)

@@ -158,7 +158,7 @@ internal sealed class TestReplica
     {
         AppliedEntries.Clear();
         Applied = _diskSnapshot.Position.Index;
-        var state = new RaftState(_diskHardState, _diskSnapshot, [.. _diskLog], Applied) { Life = _life };
+        var state = new RaftState(_diskHardState, _diskSnapshot, [.. _diskLog], Applied) { Incarnation = _life };
         return new RaftCore(Shard, Id, _options, state, _random.Split(1));
     }
 

@@ -28,7 +28,7 @@ internal static partial class PlantedBugs
 
     private static ImmutableArray<PlantedBug> InElections =>
     [
-        new("votes-twice", 0, "RaftCore.AnswerVote",
+        new("votes-twice", 0, "RaftCore.HandleVoteRequest",
             "bool free = _vote == request.From || (_vote.IsNone && _leader.IsNone)", "bool free = _leader.IsNone") { Scenario = "elections" },
         new("half-is-a-majority-of-votes", 0, "Quorum.MajorityVotes", "int needed = (voters.Length / 2) + 1;", "int needed = (voters.Length + 1) / 2;") { Scenario = "members" },
         new("half-is-a-majority-of-logs", 2, "Quorum.MajorityReached", "return values[(voters.Length - 1) / 2];", "return values[voters.Length / 2];") { Scenario = "members" },
@@ -41,7 +41,7 @@ internal static partial class PlantedBugs
         {
             Test = new(EngineTests, "Quorate.Engine.Tests.Raft.RecallTests.A_vote_that_the_disk_forgot_is_not_given_again", RareInRuns),
         },
-        new("elects-who-lacks-what-was-forgotten", 7, "RaftCore.AnswerVote",
+        new("elects-who-lacks-what-was-forgotten", 7, "RaftCore.HandleVoteRequest",
             "IsUpToDate(request.Last) && IsAtLeast(request.Last, _floor)", "IsUpToDate(request.Last)")
         {
             Test = new(EngineTests, "Quorate.Engine.Tests.Raft.RecallTests.Nobody_is_elected_without_what_the_disk_forgot", RareInRuns),
@@ -50,10 +50,10 @@ internal static partial class PlantedBugs
         {
             Test = new(EngineTests, "Quorate.Engine.Tests.Raft.RecallTests.Promises_outlive_the_log", RareInRuns),
         },
-        new("heartbeat-commits-what-was-forgotten", 0, "RaftCore.FollowHeartbeat",
-            "_run != 0 ? _sharedWithLeader : _log.LastIndex", "_log.LastIndex") { Scenario = "old-disks" },
-        new("confirms-before-it-has-asked", 7, "RaftCore.AnswerAppend",
-            "SendAfterPersist(new HoldsUncounted(HeaderTo(leader), shared));\nreturn;", "")
+        new("heartbeat-commits-what-was-forgotten", 0, "RaftCore.HandleHeartbeat",
+            "_incarnation != 0 ? _matchedWithLeader : _log.LastIndex", "_log.LastIndex") { Scenario = "old-disks" },
+        new("confirms-before-it-has-asked", 7, "RaftCore.AcknowledgeAppend",
+            "SendAfterPersist(new HoldsUncounted(HeaderTo(leader), matched));\nreturn;", "")
         {
             Test = new(EngineTests, "Quorate.Engine.Tests.Raft.RecallTests.Nothing_is_promised_before_all_have_answered", RareInRuns),
         },
@@ -63,16 +63,16 @@ internal static partial class PlantedBugs
 
     private static ImmutableArray<PlantedBug> InReplication =>
     [
-        new("leader-commits-alone", 2, "RaftCore.LeaderCommit",
+        new("leader-commits-alone", 2, "RaftCore.AdvanceCommit",
             "new LogIndex(Reached(_indexHeld));", "_log.LastIndex;") { Scenario = "isolation" },
-        new("old-term-committed-by-counting", 4, "RaftCore.LeaderCommit",
+        new("old-term-committed-by-counting", 4, "RaftCore.AdvanceCommit",
             "Probes.OldTermCounted.Hit();\nreturn;", "Probes.OldTermCounted.Hit();") { Scenario = "elections" },
         new("heartbeat-names-any-commit-index", 0, "RaftCore.SendHeartbeat", "LogIndex.Min(_commit, peer.Match)", "_commit") { Scenario = "isolation" },
         new("append-that-comes-twice-cuts-the-log", 22, "RaftCore.AppendFromLeader",
             "if (_log.Matches(entry.Position)) { continue; }", "") { Scenario = "elections" },
         new("conflicting-entries-stay", 0, "RaftCore.AppendFromLeader",
             "if (_log.Matches(entry.Position)) { continue; }", "if (entry.Index <= _log.LastIndex) { continue; }") { Scenario = "isolation" },
-        new("refused-append-counts-as-accepted", 2, "RaftCore.LeadAppendReply", "if (!reply.Accepted)", "if (!reply.Accepted && reply.Index > _commit)") { Scenario = "isolation" },
+        new("refused-append-counts-as-accepted", 2, "RaftCore.HandleAppendReply", "if (!reply.Accepted)", "if (!reply.Accepted && reply.Index > _commit)") { Scenario = "isolation" },
     ];
 
     private static ImmutableArray<PlantedBug> InReads =>
