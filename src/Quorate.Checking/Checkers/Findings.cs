@@ -1,19 +1,21 @@
 namespace Quorate.Checking.Checkers;
 
-/// <summary>What is wrong, the first finding of each rule, with a picture: later ones mostly follow from it.</summary>
-/// <param name="history">For the faults meanwhile.</param>
-/// <param name="options">For the width of the picture.</param>
+/// <summary>
+/// Collects the first violation of each rule, with a diagram. Later violations usually follow from the first.
+/// </summary>
+/// <param name="history">Supplies the faults for the diagram.</param>
+/// <param name="options">Supplies the width of the diagram.</param>
 internal sealed class Findings(History history, CheckOptions options)
 {
     private readonly List<Violation> _violations = [];
 
-    /// <summary>In the order of finding.</summary>
+    /// <summary>The violations, in the order in which they were found.</summary>
     public IReadOnlyList<Violation> All => _violations;
 
-    /// <summary>Notes that a rule is broken.</summary>
-    /// <param name="rule">Which, in two or three words.</param>
-    /// <param name="sentence">What was seen and why it cannot be.</param>
-    /// <param name="operations">Those that show it, each with what it asked and heard.</param>
+    /// <summary>Records a violation, unless the rule already has one.</summary>
+    /// <param name="rule">The rule's name, in two or three words.</param>
+    /// <param name="sentence">What was observed and why it is illegal.</param>
+    /// <param name="operations">The operations that show the violation, with their labels.</param>
     public void Add(string rule, string sentence, params ReadOnlySpan<(HistoryOperation Operation, string Label)> operations)
     {
         if (_violations.Any(v => v.Rule == rule)) { return; }

@@ -1,44 +1,50 @@
 namespace Quorate.Checking.Checkers;
 
-/// <summary>How transactions must fit together; each level allows everything that the next stronger one allows.</summary>
+/// <summary>The isolation level to check, from the strongest to the weakest.</summary>
 public enum ConsistencyLevel
 {
-    /// <summary>Some order of all transactions, one at a time, that also keeps the order in which clients saw them end and begin.</summary>
+    /// <summary>Transactions appear to run one at a time, in an order that respects real time.</summary>
     StrictSerializable,
 
-    /// <summary>Some order of all transactions, one at a time; a client may see the past.</summary>
+    /// <summary>Transactions appear to run one at a time, in any order. Stale reads are allowed.</summary>
     Serializable,
 
-    /// <summary>Every transaction reads one snapshot, and of two that overlap and write the same object one fails.</summary>
+    /// <summary>
+    /// Each transaction reads one snapshot. Of two concurrent transactions that write the same object, at most one
+    /// commits.
+    /// </summary>
     SnapshotIsolation,
 }
 
-/// <summary>How to check.</summary>
+/// <summary>The options of a check.</summary>
 public sealed record CheckOptions
 {
-    /// <summary>Threads that may work at once. Default: 1, as a simulation needs it.</summary>
+    /// <summary>The maximum number of threads. Default: 1, which the simulator requires.</summary>
     public int Threads { get; init; } = 1;
 
-    /// <summary>Columns that a diagram may use. Default: 110.</summary>
+    /// <summary>The maximum width of a diagram, in columns. Default: 110.</summary>
     public int Width { get; init; } = 110;
 
-    /// <summary>Most states that the search about one key may visit before it is given up as undecided. Default: 2 million, some 20 seconds.</summary>
+    /// <summary>
+    /// The maximum number of states that the search may visit for one key before the verdict is undecided. Default: 2
+    /// million, about 20 seconds.
+    /// </summary>
     public int MaxStates { get; init; } = 2_000_000;
 
-    /// <summary>What transactions must satisfy. Default: strict serializability.</summary>
+    /// <summary>The isolation level for transactions. Default: strict serializability.</summary>
     public ConsistencyLevel Level { get; init; } = ConsistencyLevel.StrictSerializable;
 }
 
-/// <summary>A promise that a system makes about what its clients see. It never changes.</summary>
+/// <summary>A consistency model: a guarantee about what clients observe. Immutable.</summary>
 public interface IModel
 {
-    /// <summary>The word for it on the command line and in a history's first line.</summary>
+    /// <summary>The model's name on the command line and in a history's header.</summary>
     string Name { get; }
 
-    /// <summary>What it promises, in one sentence.</summary>
+    /// <summary>The guarantee, in one sentence.</summary>
     string About { get; }
 
-    /// <summary>Compares a history with the promise. The history is not changed.</summary>
-    /// <exception cref="HistoryException">A line is not one that this model knows.</exception>
+    /// <summary>Checks a history against the guarantee, without modifying the history.</summary>
+    /// <exception cref="HistoryException">An event is not valid for this model.</exception>
     Verdict Check(History history, CheckOptions options);
 }

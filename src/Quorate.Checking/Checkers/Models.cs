@@ -1,6 +1,6 @@
 namespace Quorate.Checking.Checkers;
 
-/// <summary>The table of models. To add one: its class, and a line here.</summary>
+/// <summary>The registry of models. To add a model, write its class and list it here.</summary>
 public static class Models
 {
     /// <summary>Linearizable registers.</summary>

@@ -3,13 +3,14 @@ using System.Text.Json;
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// A set that only grows: <c>add</c> one value, each value once in a history; <c>read</c> all of them. Each key is a set of its own.
+/// The model of grow-only sets. An operation's key names a set. <c>add</c> adds a value that is unique in the history,
+/// and <c>read</c> returns all values.
 /// </summary>
 /// <remarks>
-/// The check is exact and needs no search. A read orders itself against every add: after those it saw, before all others. So the reads
-/// must form a chain by inclusion, and an add belongs just before the first read that saw it. What remains is real time: an operation
-/// that ended before another began must not stand behind it (one sweep). A refused or unanswered read says nothing; an unanswered add
-/// that nobody saw need not have happened.
+/// The check is exact and needs no search. A read follows the adds that it observed, and precedes all others. The reads
+/// must therefore form a chain by inclusion, and each add belongs just before the first read that observed it. One pass
+/// then checks that this order respects real time. Failed and unanswered reads are ignored, as are unanswered adds that
+/// were never observed.
 /// </remarks>
 internal sealed class SetModel : IModel
 {
@@ -51,10 +52,10 @@ internal sealed class SetHistory
 
     public SetHistory(string key) => _name = key.Length == 0 ? "" : $" of {key}";
 
-    /// <summary>Reads that were answered.</summary>
+    /// <summary>The number of answered reads.</summary>
     public int Reads => _reads.Count;
 
-    /// <summary>Adds that were acknowledged.</summary>
+    /// <summary>The number of acknowledged adds.</summary>
     public int Acknowledged => _elements.Values.Count(e => e.Add is { Outcome: HistoryOutcome.Ok });
 
     public void Take(HistoryOperation operation)
@@ -84,7 +85,7 @@ internal sealed class SetHistory
         }
     }
 
-    /// <summary>What is wrong with this set.</summary>
+    /// <summary>Checks the set and returns its violations.</summary>
     public IEnumerable<Violation> Violations()
     {
         FindInvented();
@@ -144,7 +145,8 @@ internal sealed class SetHistory
         }
     }
 
-    // An add acknowledged before a read began must be in it. Counting first keeps this linear while nothing is lost.
+    // A read must contain every add that was acknowledged before it began. Counting first keeps this linear if nothing
+    // is lost.
     private void FindLost()
     {
         Element[] acknowledged = [.. _elements.Values.Where(e => e.Add is { Outcome: HistoryOutcome.Ok }).OrderBy(e => e.Add!.Returned)];
@@ -170,7 +172,7 @@ internal sealed class SetHistory
         }
     }
 
-    // All reads are states of one growing set, so of any two one contains the other.
+    // All reads are states of one growing set, so any two must be ordered by inclusion.
     private void FindForks()
     {
         _reads.Sort((a, b) => a.Seen.Count != b.Seen.Count ? a.Seen.Count.CompareTo(b.Seen.Count) : a.Operation.Invoked.CompareTo(b.Operation.Invoked));
@@ -197,7 +199,8 @@ internal sealed class SetHistory
         }
     }
 
-    // Ranks: the reads in order of size are 1, 3, 5..; reads of the same values share one; an add stands just before the first read that saw it.
+    // Checks the inferred order against real time. Reads get the ranks 1, 3, 5 and so on by size, and equal reads share
+    // a rank. An add ranks just before the first read that observed it.
     private void FindBackward()
     {
         var ranked = new List<(HistoryOperation Operation, int Rank)>();
@@ -281,7 +284,7 @@ internal sealed class SetHistory
 
         public HistoryOperation? Add { get; set; }
 
-        /// <summary>The read that was looked at last and has this value.</summary>
+        /// <summary>The most recently examined read that contains this value.</summary>
         public SetRead? Mark { get; set; }
 
         public bool IsLost { get; set; }

@@ -4,11 +4,11 @@ using System.Text;
 namespace Quorate.Checking.Checkers;
 
 /// <summary>One operation in a diagram.</summary>
-/// <param name="Row">Who: "process 3".</param>
-/// <param name="Label">What was asked and answered: "read: 5".</param>
-/// <param name="From">When it was asked, in microseconds.</param>
-/// <param name="To">When the answer came; <see cref="long.MaxValue"/> if none tells whether it happened.</param>
-/// <param name="Line">Where it was asked in the file; 0 if it is not from one.</param>
+/// <param name="Row">The client, such as "process 3".</param>
+/// <param name="Label">The operation and its result, such as "read: 5".</param>
+/// <param name="From">The time of the request, in microseconds.</param>
+/// <param name="To">The time of the response, or <see cref="long.MaxValue"/> if the outcome is unknown.</param>
+/// <param name="Line">The request's line in the file, or 0.</param>
 public sealed record DiagramBar(string Row, string Label, long From, long To, int Line)
 {
     /// <summary>The bar of an operation.</summary>
@@ -17,17 +17,17 @@ public sealed record DiagramBar(string Row, string Label, long From, long To, in
 }
 
 /// <summary>
-/// A few operations as bars over time, one row for each process. The order of all beginnings and ends is exact, the distances are not:
-/// what counts is who had ended before whom began.
+/// Draws a few operations as bars over time, with one row per process. The order of all starts and ends is exact, but
+/// distances are not to scale.
 /// </summary>
 public static class TimeDiagram
 {
     private const int MostFaults = 8;
 
     /// <summary>Draws the bars, then lists them with times and lines.</summary>
-    /// <param name="bars">At most 26 look well; more are listed without a picture.</param>
-    /// <param name="faults">Those between the first and the last bar are shown.</param>
-    /// <param name="width">Columns of the picture; what does not fit is shortened, down to one letter a bar.</param>
+    /// <param name="bars">The operations. More than 26 are only listed, not drawn.</param>
+    /// <param name="faults">The faults. Only those within the time range of the bars are shown.</param>
+    /// <param name="width">The width in columns. Labels are shortened to fit, down to one letter.</param>
     /// <returns>Lines that end in line feeds.</returns>
     public static string Draw(IReadOnlyList<DiagramBar> bars, IEnumerable<HistoryEvent> faults, int width)
     {
@@ -80,14 +80,15 @@ public static class TimeDiagram
         text.Append("  ").Append("faults".PadRight(margin)).AppendLine(new string(marks).TrimEnd());
     }
 
-    // Style 0 writes the whole label into the bar, 1 cuts it at twelve characters, 2 leaves only the letter of the list below.
+    // Style 0 writes the whole label into the bar, 1 cuts it at twelve characters, 2 leaves only the letter of the list
+    // below.
     private static string Label(DiagramBar bar, int i, int style)
     {
         string letter = ((char)('a' + i)).ToString();
         return style == 2 ? letter : style == 1 && bar.Label.Length > 12 ? $"{letter} {bar.Label[..11]}~" : $"{letter} {bar.Label}";
     }
 
-    // Every distinct time has a column; a bar is at least as long as its label. Equal times are concurrent, so a return goes after a call.
+    // Assigns a column to each distinct time, so that each bar is at least as long as its label.
     private static SortedDictionary<long, int> Columns(DiagramBar[] bars, string[] labels, HistoryEvent[] faults, int gap)
     {
         var times = new SortedSet<long>(bars.Select(bar => bar.From));
@@ -102,7 +103,7 @@ public static class TimeDiagram
             {
                 if (bars[i].To == time && bars[i].From < time) { column = Math.Max(column, columns[bars[i].From] + labels[i].Length + 1); }
 
-                // The next bar of a row must not begin before an open one's label ends.
+                // The diagram must be wide enough for the label of an open bar.
                 if (bars[i].To == long.MaxValue && bars[i].From < time && time == times.Max) { column = Math.Max(column, columns[bars[i].From] + labels[i].Length - 3); }
             }
 

@@ -3,14 +3,17 @@ using System.Text.Json;
 
 namespace Quorate.Checking.Checkers;
 
-/// <summary>Values as models compare and show them.</summary>
+/// <summary>Helpers that compare and format values for the models.</summary>
 internal static class Values
 {
     /// <summary>How "no value" is shown.</summary>
     public const string None = "nothing";
 
-    /// <summary>One text for equal values: a text is as it stands in JSON, with one spelling for each character; the rest as written.</summary>
-    /// <returns>Null for null and for a value that is not there.</returns>
+    /// <summary>
+    /// Returns a value's text for comparisons. A string is unescaped and quoted, so that equal strings have equal text.
+    /// Other values keep their JSON text.
+    /// </summary>
+    /// <returns>Null for a null or missing value.</returns>
     public static string? TextOf(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.Undefined or JsonValueKind.Null => null,
@@ -26,6 +29,6 @@ internal static class Values
     public static string List(IReadOnlyCollection<string> items, int shown = 10) =>
         string.Join(", ", items.Take(shown)) + (items.Count > shown ? $" and {items.Count - shown} more" : "");
 
-    /// <summary>The line of a file, or nothing for an event made in memory.</summary>
+    /// <summary>Formats an event's line number. Empty for an event created in memory.</summary>
     public static string At(HistoryEvent e) => e.Line > 0 ? $" (line {e.Line})" : "";
 }

@@ -2,57 +2,59 @@ using System.Globalization;
 
 namespace Quorate.Checking.Checkers;
 
-/// <summary>What a check can say.</summary>
+/// <summary>The outcome of a check.</summary>
 public enum VerdictKind
 {
-    /// <summary>Everything that was observed fits the model.</summary>
+    /// <summary>The history satisfies the model.</summary>
     Legal,
 
-    /// <summary>Something that was observed cannot be explained by the model.</summary>
+    /// <summary>The history violates the model.</summary>
     Violated,
 
-    /// <summary>The search was given up at its bound: neither proved nor refuted.</summary>
+    /// <summary>The search reached its bound without a result.</summary>
     Undecided,
 }
 
-/// <summary>One thing that the model does not allow.</summary>
-/// <param name="Rule">Which rule, in two or three words: "stale read".</param>
-/// <param name="Text">What was observed and why it cannot be, in sentences, with the operations; several lines.</param>
+/// <summary>One violation of a model.</summary>
+/// <param name="Rule">The rule's name, such as "stale read".</param>
+/// <param name="Text">An explanation of what was observed and why it is illegal. It may have several lines.</param>
 /// <param name="Operations">The operations that show it.</param>
 public sealed record Violation(string Rule, string Text, IReadOnlyList<HistoryOperation> Operations)
 {
-    /// <summary>The one sentence of the text that says what was seen; empty if the model does not tell it apart.</summary>
+    /// <summary>
+    /// The sentence of the text that states the observation, or empty if the model does not provide it separately.
+    /// </summary>
     public string Sentence { get; init; } = "";
 }
 
-/// <summary>What a model says about a history, with figures that show how much was checked.</summary>
+/// <summary>The result of checking a history, with statistics that show how much was checked.</summary>
 public sealed record Verdict
 {
     /// <summary>The model's name.</summary>
     public required string Model { get; init; }
 
-    /// <summary>Operations that the model looked at; faults and refused operations are counted too.</summary>
+    /// <summary>The number of operations checked, including failed ones.</summary>
     public required int Operations { get; init; }
 
-    /// <summary>Operations of unknown outcome among them.</summary>
+    /// <summary>The number of operations with an unknown outcome.</summary>
     public required int Unknown { get; init; }
 
-    /// <summary>Separate objects among them: registers, lists, locks, partitions.</summary>
+    /// <summary>The number of distinct objects, such as registers, lists, locks or partitions.</summary>
     public required int Keys { get; init; }
 
-    /// <summary>What is wrong, worst first; empty unless violated.</summary>
+    /// <summary>The violations. The first is the one that <see cref="Explanation"/> shows.</summary>
     public IReadOnlyList<Violation> Violations { get; init; } = [];
 
-    /// <summary>Why nothing could be decided; null if it was.</summary>
+    /// <summary>The reason why the check was inconclusive, or null.</summary>
     public string? Undecided { get; init; }
 
-    /// <summary>Further figures of the model, each a number and what it counts: "3 groups of transactions".</summary>
+    /// <summary>Model-specific statistics, each a number and its unit, such as "3 committed transactions".</summary>
     public IReadOnlyList<string> Figures { get; init; } = [];
 
     /// <summary>The outcome.</summary>
     public VerdictKind Kind => Violations.Count > 0 ? VerdictKind.Violated : Undecided is not null ? VerdictKind.Undecided : VerdictKind.Legal;
 
-    /// <summary>True if everything fits.</summary>
+    /// <summary>True if the history satisfies the model.</summary>
     public bool IsLegal => Kind == VerdictKind.Legal;
 
     /// <summary>One line with the outcome and the figures.</summary>
@@ -67,7 +69,7 @@ public sealed record Verdict
         _ => "VIOLATED (" + string.Join(", ", Violations.CountBy(v => v.Rule).Select(r => r.Value == 1 ? r.Key : $"{r.Value} x {r.Key}")) + ")",
     };
 
-    /// <summary>The summary and, unless legal, the first violation or why nothing was decided.</summary>
+    /// <summary>The summary, followed by the first violation or the reason for an undecided verdict.</summary>
     public string Explanation => Kind switch
     {
         VerdictKind.Legal => Summary,
@@ -83,7 +85,7 @@ public sealed record Verdict
     }
 }
 
-/// <summary>A history does not fit its model.</summary>
+/// <summary>A history violates its model, or the check was undecided.</summary>
 public sealed class CheckFailedException : Exception
 {
     /// <summary>Creates the exception.</summary>

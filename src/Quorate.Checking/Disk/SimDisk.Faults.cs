@@ -14,31 +14,31 @@ public enum SimIoKind
     /// <summary>A directory is listed.</summary>
     List,
 
-    /// <summary>A file is created. This kind and all after it are changes.</summary>
+    /// <summary>A file is created. This kind and all later ones modify the disk.</summary>
     Create,
 
     /// <summary>Bytes are written.</summary>
     Write,
 
-    /// <summary>A file is cut or extended.</summary>
+    /// <summary>A file is truncated or extended.</summary>
     SetLength,
 
     /// <summary>A file is synced.</summary>
     Sync,
 
-    /// <summary>A file or directory gets a new name.</summary>
+    /// <summary>A file or directory is renamed.</summary>
     Rename,
 
-    /// <summary>A file gets a second name.</summary>
+    /// <summary>A hard link is created.</summary>
     Link,
 
-    /// <summary>A file's name is removed.</summary>
+    /// <summary>A file is unlinked.</summary>
     Delete,
 
     /// <summary>A directory is created.</summary>
     CreateDirectory,
 
-    /// <summary>A directory that is empty by now is removed.</summary>
+    /// <summary>An empty directory is removed.</summary>
     DeleteDirectory,
 
     /// <summary>A directory is synced.</summary>
@@ -46,42 +46,50 @@ public enum SimIoKind
 }
 
 /// <summary>One call that reached the disk.</summary>
-/// <param name="Number">1 for the disk's first event.</param>
-/// <param name="Kind">What was asked for.</param>
-/// <param name="Path">Of which file or directory; the old name of a rename.</param>
-/// <param name="Bytes">Bytes to be read or written; 0 otherwise.</param>
+/// <param name="Number">The event's sequence number, from 1.</param>
+/// <param name="Kind">The operation.</param>
+/// <param name="Path">The file or directory. For a rename, the old path.</param>
+/// <param name="Bytes">The size of a read or write, and otherwise 0.</param>
 public readonly record struct SimIo(long Number, SimIoKind Kind, string Path, int Bytes)
 {
     /// <summary>True if the event can change what a crash leaves behind.</summary>
     public bool IsChange => Kind >= SimIoKind.Create;
 }
 
-/// <summary>The simulated power went out. The disk refuses everything until <see cref="SimDisk.Crash()"/>; never catch it in product code.</summary>
+/// <summary>
+/// A simulated power failure. The disk rejects all calls until <see cref="SimDisk.Crash()"/>. Product code must never
+/// catch it.
+/// </summary>
 public sealed class SimCrashException(string message) : Exception(message);
 
 /// <summary>What a crash did to the pending state.</summary>
 /// <param name="KeptSectors">Pending sectors that survived.</param>
-/// <param name="LostSectors">Pending sectors that did not.</param>
+/// <param name="LostSectors">Pending sectors that were lost.</param>
 /// <param name="TornSectors">Pending sectors that were left half written or as garbage.</param>
 /// <param name="LostNames">Creations, deletions, renames and links that were undone.</param>
 public readonly record struct SimCrashReport(int KeptSectors, int LostSectors, int TornSectors, int LostNames);
 
-/// <summary>What a crash leaves of the pending state.</summary>
+/// <summary>The probabilities with which unsynced state survives a crash.</summary>
 /// <param name="KeepPercent">Chance that a pending 512-byte sector, or length, survives.</param>
-/// <param name="TearPercent">Chance that a pending sector is left half written or as garbage. The rest is dropped.</param>
+/// <param name="TearPercent">
+/// Chance that a pending sector is left half written or as garbage. The rest is dropped.
+/// </param>
 /// <param name="KeepNamePercent">
-/// Chance that a pending create, delete, rename or link survives; with it survive the earlier ones on the same name. A
-/// rename is atomic: both names change or none.
+/// Chance that a pending create, delete, rename or link survives, along with all earlier changes to the same name. A
+/// rename is atomic.
 /// </param>
 public sealed record SimCrash(int KeepPercent, int TearPercent, int KeepNamePercent)
 {
-    /// <summary>Only what was synced is left: the default.</summary>
+    /// <summary>Only synced state survives. This is the default.</summary>
     public static readonly SimCrash LoseUnsynced = new(0, 0, 0);
 
-    /// <summary>Everything is left, as after a kill of the process alone.</summary>
+    /// <summary>Everything survives, as if only the process had been killed.</summary>
     public static readonly SimCrash KeepAll = new(100, 0, 100);
 
-    /// <summary>Each sector and name on its own: 40 % kept, 20 % torn, half of the names kept.</summary>
+    /// <summary>
+    /// Each sector and name is decided independently: 40 % of sectors survive, 20 % are torn, and 50 % of names
+    /// survive.
+    /// </summary>
     public static readonly SimCrash Mixed = new(40, 20, 50);
 }
 
@@ -90,37 +98,40 @@ public sealed partial class SimDisk
     private bool _down;
     private bool _isAside;
 
-    /// <summary>I/O events so far, reads included.</summary>
+    /// <summary>The number of I/O events so far, including reads.</summary>
     public long Events { get; private set; }
 
-    /// <summary>I/O events so far that can change what a crash leaves behind: the points of a crash-point sweep.</summary>
+    /// <summary>The number of modifying I/O events so far. Each is a possible crash point.</summary>
     public long Changes { get; private set; }
 
     /// <summary>
-    /// The power goes out in the change of this number (1 is the first): its effect is pending, a sync has not happened,
-    /// and <see cref="SimCrashException"/> is thrown. Null: never.
+    /// The number of the modifying event, from 1, during which the power fails, or null. The event's effect stays
+    /// pending, a sync does not happen, and <see cref="SimCrashException"/> is thrown.
     /// </summary>
     public long? CrashAtChange { get; set; }
 
-    /// <summary>The event of this number fails with <see cref="DiskFault.Failed"/>. Null: none.</summary>
+    /// <summary>The number of the event that fails with <see cref="DiskFault.Failed"/>, or null.</summary>
     public long? FailAtEvent { get; set; }
 
     /// <summary>
-    /// Asked before every event: the fault it shall fail with, or null. A write that fails has written half of its bytes; a
-    /// sync that fails has lost the file's pending bytes for good although reads still show them.
+    /// Called before every event. It returns the fault to inject, or null. A failed write stores half of its bytes.
+    /// After a failed sync, the file's pending bytes never become durable, although reads still return them.
     /// </summary>
     public Func<SimIo, DiskFault?>? Fault { get; set; }
 
-    /// <summary>Until it is disposed, what is read is no event and is not refused: for checks from outside. One at a time.</summary>
+    /// <summary>
+    /// Suspends event counting and fault injection until the result is disposed, so that a checker can read the disk.
+    /// Calls must not nest.
+    /// </summary>
     public IDisposable Aside() => new Looking(this);
 
-    /// <summary>Events so far that a fault or the quota refused.</summary>
+    /// <summary>The number of events that an injected fault or the quota has failed.</summary>
     public int Refusals { get; private set; }
 
-    /// <summary>Most bytes that the files together may have; writes beyond it fail with <see cref="DiskFault.Full"/>.</summary>
+    /// <summary>The maximum total size of all files. Writes beyond it fail with <see cref="DiskFault.Full"/>.</summary>
     public long QuotaBytes { get; set; } = long.MaxValue;
 
-    /// <summary>Bytes of all files that have a name, each counted once.</summary>
+    /// <summary>Returns the total size of all linked files, counting each once.</summary>
     public long UsedBytes()
     {
         lock (_lock)
@@ -131,10 +142,13 @@ public sealed partial class SimDisk
         }
     }
 
-    /// <summary>A model of other disks: a sync is acknowledged, and only <see cref="WriteBack"/> makes anything durable.</summary>
+    /// <summary>
+    /// If true, the disk acknowledges syncs without performing them. Only <see cref="WriteBack"/> then makes data
+    /// durable.
+    /// </summary>
     public bool OnlySaysThatItSyncs { get; set; }
 
-    /// <summary>All that was written so far is durable. No I/O event.</summary>
+    /// <summary>Makes all writes so far durable. It is not an I/O event.</summary>
     public void WriteBack()
     {
         lock (_lock)
@@ -144,10 +158,14 @@ public sealed partial class SimDisk
         }
     }
 
-    /// <summary>Power cut and restart: everything that was not synced is lost, open files are dead.</summary>
+    /// <summary>
+    /// Simulates a power failure and restart. All unsynced state is lost, and open handles become invalid.
+    /// </summary>
     public void Crash() => Crash(new Prng(0), SimCrash.LoseUnsynced);
 
-    /// <summary>The process ends and the machine goes on: open files are dead, what is pending stays pending.</summary>
+    /// <summary>
+    /// Simulates a process exit without a reboot. Open handles become invalid, and pending state stays pending.
+    /// </summary>
     public void Exit()
     {
         lock (_lock)
@@ -160,7 +178,9 @@ public sealed partial class SimDisk
         }
     }
 
-    /// <summary>No fault, no quota and no power cut is to come any more. What was lost or damaged stays so.</summary>
+    /// <summary>
+    /// Removes all scheduled faults, the quota and any planned power failure. Lost or corrupt data is not repaired.
+    /// </summary>
     public void Mend()
     {
         lock (_lock)
@@ -172,9 +192,14 @@ public sealed partial class SimDisk
         }
     }
 
-    /// <summary>Power cut and restart. Open files are dead; <see cref="CrashAtChange"/> and <see cref="FailAtEvent"/> are cleared.</summary>
-    /// <param name="random">Decides about each pending sector and name; not used where the chances are 0 or 100.</param>
-    /// <param name="outcome">What is left of the pending state; null for <see cref="SimCrash.LoseUnsynced"/>.</param>
+    /// <summary>
+    /// Simulates a power failure and restart. Open handles become invalid, and <see cref="CrashAtChange"/> and
+    /// <see cref="FailAtEvent"/> are cleared.
+    /// </summary>
+    /// <param name="random">
+    /// Decides the fate of each pending sector and name. Unused for probabilities of 0 or 100.
+    /// </param>
+    /// <param name="outcome">The survival probabilities, or null for <see cref="SimCrash.LoseUnsynced"/>.</param>
     public SimCrashReport Crash(Prng random, SimCrash? outcome = null)
     {
         lock (_lock)
@@ -189,7 +214,10 @@ public sealed partial class SimDisk
         }
     }
 
-    /// <summary>Copies the disk, pending state included, without faults and open files: to try several crashes from one point.</summary>
+    /// <summary>
+    /// Copies the disk with its pending state, but without faults or open handles. Tests use it to try several crashes
+    /// from one state.
+    /// </summary>
     public SimDisk Clone()
     {
         lock (_lock)
@@ -201,7 +229,7 @@ public sealed partial class SimDisk
         }
     }
 
-    /// <summary>All bytes of a file as a reader sees them. No I/O event.</summary>
+    /// <summary>Returns a file's contents as a reader sees them. It is not an I/O event.</summary>
     public byte[] ReadAll(string path)
     {
         lock (_lock)
@@ -213,7 +241,7 @@ public sealed partial class SimDisk
         }
     }
 
-    /// <summary>Puts a durable file in place, replacing one of that name; creates its directories. No I/O event.</summary>
+    /// <summary>Creates or replaces a durable file, and creates its directories. It is not an I/O event.</summary>
     public void Put(string path, ReadOnlySpan<byte> bytes)
     {
         lock (_lock)
@@ -235,7 +263,9 @@ public sealed partial class SimDisk
         }
     }
 
-    /// <summary>Bit rot: flips one bit of what is stored, durable and pending alike. No I/O event.</summary>
+    /// <summary>
+    /// Simulates bit rot: flips one bit in both the durable and the pending state. It is not an I/O event.
+    /// </summary>
     /// <param name="path">The file.</param>
     /// <param name="bit">Eight times the byte's offset, plus 0 to 7 from the lowest bit.</param>
     public void FlipBit(string path, long bit)
@@ -243,7 +273,7 @@ public sealed partial class SimDisk
         lock (_lock) { FileAt(path).Flip(bit); }
     }
 
-    /// <summary>One bit turns in what the system keeps in memory of a file: readers see it until they ask for the disk's bytes.</summary>
+    /// <summary>Flips one bit in the page cache only. Readers see it until they drop the cached range.</summary>
     /// <param name="path">The file.</param>
     /// <param name="bit">As in <see cref="FlipBit"/>.</param>
     public void FlipCachedBit(string path, long bit)
@@ -251,7 +281,7 @@ public sealed partial class SimDisk
         lock (_lock) { FileAt(path).TurnInCache(bit); }
     }
 
-    /// <summary>The disk is replaced by an empty one. Open files are dead.</summary>
+    /// <summary>Replaces the disk with an empty one. Open handles become invalid.</summary>
     public void Erase()
     {
         lock (_lock)
@@ -264,7 +294,7 @@ public sealed partial class SimDisk
         }
     }
 
-    /// <summary>The disk is replaced by a copy of another one. Open files are dead.</summary>
+    /// <summary>Replaces the disk with a copy of an image. Open handles become invalid.</summary>
     public void Restore(SimDisk image)
     {
         SimDirectoryNode copy = image.Clone()._root;
@@ -290,7 +320,7 @@ public sealed partial class SimDisk
         if (life != Life) { throw new SimCrashException("this handle was opened before the crash"); }
     }
 
-    /// <summary>Paths of all files, in ordinal order. No I/O event.</summary>
+    /// <summary>Returns the paths of all files, in ordinal order. It is not an I/O event.</summary>
     public IReadOnlyList<string> Files()
     {
         lock (_lock)
@@ -333,7 +363,8 @@ public sealed partial class SimDisk
         if (_down) { throw new SimCrashException("the power is out"); }
     }
 
-    // Counts the event and lets it fail. True: carry it out as far as pending state goes, then call CrashIf.
+    // Counts the event and throws any injected fault. Returns true if the power fails during this event. The caller
+    // then updates the pending state and calls CrashIf.
     private bool Begin(SimIoKind kind, string operation, string path, int bytes)
     {
         FailIfDown();

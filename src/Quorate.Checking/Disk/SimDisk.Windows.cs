@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Checking.Disk;
 
-// The file rules of Windows. Their refusals are no faults, so they do not excuse a node that stops.
+// Windows' file sharing rules. These errors do not count as injected faults, so a node must survive them.
 public sealed partial class SimDisk
 {
     private const int CallsPerScan = 200;
@@ -12,7 +12,7 @@ public sealed partial class SimDisk
     /// </summary>
     public bool HasWindowsRules { get; init; }
 
-    /// <summary>While set, it decides which opens, renames and deletions find the file held by a scanner.</summary>
+    /// <summary>If set, it randomly fails opens, renames and deletions, as if a virus scanner held the file.</summary>
     internal Prng? Scanner { get; set; }
 
     private void FailIfScanned(SimIoKind kind, string operation, string path)

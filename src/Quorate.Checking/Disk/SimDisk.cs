@@ -3,13 +3,14 @@ using Quorate.Core;
 namespace Quorate.Checking.Disk;
 
 /// <summary>
-/// A disk in memory that forgets at a crash what was not synced, as a real one may. <c>new SimDisk()</c> is also the plain
-/// in-memory file system for tests that want no faults.
+/// An in-memory disk that can lose unsynced state in a crash, as a real disk may. Without faults, it also serves as the
+/// plain in-memory file system for tests.
 /// </summary>
 /// <remarks>
-/// Durable and pending state are kept apart: bytes are pending until their file is synced, names until their directory is
-/// synced (a new directory is a name in the one above it; "" is the root, which is always there). Reads see pending state.
-/// Everything is deterministic. Safe for use from several threads; then only the numbering of I/O events depends on them.
+/// The disk tracks durable and pending state separately. Bytes are pending until their file is synced, and names until
+/// their directory is synced. A new directory is a name in its parent, and the root, "", always exists. Reads see the
+/// pending state. The disk is deterministic and thread-safe; with several threads, the numbering of I/O events depends
+/// on their scheduling.
 /// </remarks>
 public sealed partial class SimDisk : IFileSystem
 {
@@ -188,7 +189,9 @@ public sealed partial class SimDisk : IFileSystem
         }
     }
 
-    /// <summary>Returns what is synced of a file, or null if a power cut may remove its name. No I/O event.</summary>
+    /// <summary>
+    /// Returns a file's synced contents, or null if a power failure could remove its name. It is not an I/O event.
+    /// </summary>
     internal byte[]? ReadSynced(string path)
     {
         lock (_lock)
@@ -199,7 +202,7 @@ public sealed partial class SimDisk : IFileSystem
         }
     }
 
-    /// <summary>Makes a file disappear for good. No I/O event.</summary>
+    /// <summary>Removes a file from both the durable and the pending state. It is not an I/O event.</summary>
     internal void Lose(string path)
     {
         lock (_lock)
@@ -243,7 +246,7 @@ public sealed partial class SimDisk : IFileSystem
             }
             catch (DiskException)
             {
-                // A write that fails may have written a part.
+                // A failed write may be partial.
                 file.Node.Write(offset, bytes[..(bytes.Length / 2)]);
                 throw;
             }
@@ -282,7 +285,8 @@ public sealed partial class SimDisk : IFileSystem
             }
             catch (DiskException)
             {
-                // Linux marks the pages clean: a later sync "succeeds" and the bytes are gone (Rebello et al., ATC 2020).
+                // Linux marks the pages clean: a later sync "succeeds" and the bytes are gone (Rebello et al., ATC
+                // 2020).
                 file.Node.ForgetPending();
                 throw;
             }

@@ -2,10 +2,12 @@ using Quorate.Core;
 
 namespace Quorate.Checking.Disk;
 
-/// <summary>A file's bytes as readers see them and as a crash leaves them, with the sectors in which a crash has a choice.</summary>
+/// <summary>
+/// A file's contents in two versions, current and durable, and the pending sectors that a crash may keep or lose.
+/// </summary>
 /// <remarks>
-/// Pages are shared between the two states until they are written again, and pages of zeros are null, so that a large
-/// zero-filled file costs nothing.
+/// The two versions share pages by copy-on-write. A page of zeros is null, so a large zero-filled file needs almost no
+/// memory.
 /// </remarks>
 internal sealed class SimFileNode : Inode
 {
@@ -19,7 +21,7 @@ internal sealed class SimFileNode : Inode
 
     public long Length { get; private set; }
 
-    private readonly SortedSet<long> _turnedInCache = []; // Bits that readers see otherwise than the disk has them.
+    private readonly SortedSet<long> _turnedInCache = []; // The bits that are flipped in the page cache only.
 
     public int Read(long offset, Span<byte> buffer)
     {
@@ -43,7 +45,7 @@ internal sealed class SimFileNode : Inode
         return count;
     }
 
-    /// <summary>The bytes that any power cut leaves.</summary>
+    /// <summary>Returns the durable contents.</summary>
     public byte[] ReadSynced()
     {
         byte[] bytes = new byte[_durableLength];
@@ -62,7 +64,7 @@ internal sealed class SimFileNode : Inode
     {
         _turnedInCache.RemoveWhere(bit => bit / 8 >= offset && bit / 8 < offset + length);
 
-        // What a failed sync has left in the cache alone is gone. Pages that wait to be written stay.
+        // Data that a failed sync left only in the cache is dropped. Dirty pages stay.
         long end = Math.Min(_now.Count, (offset + length + PageBytes - 1) / PageBytes);
         for (int page = (int)(offset / PageBytes); page < end; page++)
         {
@@ -120,7 +122,7 @@ internal sealed class SimFileNode : Inode
     /// <summary>After a failed sync: readers still see the bytes, but no later sync will write them.</summary>
     public void ForgetPending() => _pending.Clear();
 
-    // Adds what it did to the report.
+    // Applies a crash to the file, and adds the outcome to the report.
     public SimCrashReport Crash(Prng random, SimCrash outcome, SimCrashReport report)
     {
         long length = CrashLength(random, outcome);
@@ -198,7 +200,7 @@ internal sealed class SimFileNode : Inode
         while (pages.Count < count) { pages.Add(null); }
     }
 
-    // A page that only the readers' state uses.
+    // Copy-on-write: returns a page that the durable version does not share.
     private byte[] OwnPage(int number)
     {
         byte[]? page = _now[number];

@@ -2,14 +2,16 @@ using Quorate.Core;
 
 namespace Quorate.Checking.Disk;
 
-/// <summary>A file or directory, apart from its names.</summary>
+/// <summary>A file or directory, independent of its names.</summary>
 internal abstract class Inode
 {
-    /// <summary>Copies it and all below it; <paramref name="copies"/> keeps two names of one file one file.</summary>
+    /// <summary>
+    /// Makes a deep copy. <paramref name="copies"/> records the copied nodes, which preserves hard links.
+    /// </summary>
     public abstract Inode Copy(Dictionary<Inode, Inode> copies);
 }
 
-/// <summary>A directory: its names as readers see them, and as a crash leaves them.</summary>
+/// <summary>A directory's entries in two versions, current and durable.</summary>
 internal sealed class SimDirectoryNode : Inode
 {
     public SortedDictionary<string, Inode> Now { get; private set; } = new(StringComparer.Ordinal);
@@ -29,12 +31,14 @@ internal sealed class SimDirectoryNode : Inode
     }
 }
 
-/// <summary>A change of names: create and link have no From, delete has no To, a rename has both.</summary>
+/// <summary>
+/// A change to directory entries. A create or link has no From, a delete has no To, and a rename has both.
+/// </summary>
 internal sealed record NameChange(SimDirectoryNode? From, string FromName, SimDirectoryNode? To, string ToName, Inode Node)
 {
     /// <summary>
-    /// Makes the chosen changes durable, in order, together with the earlier changes on the same names: a journal never
-    /// keeps "b was created anew" without "the old b was renamed away".
+    /// Makes the chosen changes durable, in order, along with the earlier changes to the same names. A journaling file
+    /// system never persists the creation of a new "b" without the earlier rename of the old "b".
     /// </summary>
     public static void Commit(List<NameChange> pending, Func<NameChange, bool> chosen)
     {

@@ -3,20 +3,20 @@ using Quorate.Checking.Checkers;
 
 namespace Quorate.Checking.Live;
 
-/// <summary>What is known of some keys.</summary>
-/// <param name="Answered">Operations that were answered and judged.</param>
-/// <param name="Unknown">Those without an answer.</param>
-/// <param name="IsUndecided">The search for an order was given up.</param>
+/// <summary>The result of checking a set of keys.</summary>
+/// <param name="Answered">The number of answered operations that were checked.</param>
+/// <param name="Unknown">The number of operations with an unknown outcome.</param>
+/// <param name="IsUndecided">True if a search reached its bound.</param>
 internal readonly record struct KeyJudgement(int Answered, int Unknown, bool IsUndecided)
 {
-    /// <summary>What is known of both.</summary>
+    /// <summary>Combines two results.</summary>
     public static KeyJudgement operator +(KeyJudgement one, KeyJudgement other) =>
         new(one.Answered + other.Answered, one.Unknown + other.Unknown, one.IsUndecided || other.IsUndecided);
 
-    /// <summary>Judges operations.</summary>
-    /// <param name="operations">All that was asked of the keys.</param>
-    /// <param name="withEventualReads">Eventual reads are judged too, as if they promised as much as the others.</param>
-    /// <param name="failing">Gets the operations of each key that have no order.</param>
+    /// <summary>Checks the operations of each key for linearizability.</summary>
+    /// <param name="operations">All operations on the keys.</param>
+    /// <param name="withEventualReads">True to check eventual reads too, as if they were linearizable.</param>
+    /// <param name="failing">Receives the operations of each key that is not linearizable.</param>
     public static KeyJudgement Of(LoadOperation[] operations, bool withEventualReads, List<LoadOperation[]> failing)
     {
         LoadOperation[] judged = withEventualReads ? operations : [.. operations.Where(static operation => operation.Question.Kind != LoadKind.Eventual)];
@@ -38,9 +38,12 @@ internal readonly record struct KeyJudgement(int Answered, int Unknown, bool IsU
             isUndecided);
     }
 
-    /// <summary>The counter-example that is easiest to understand, of those that the first few keys give: few operations, and rather an old value than none.</summary>
-    /// <param name="failing">The operations of keys, each without an order.</param>
-    /// <param name="faults">What was done meanwhile.</param>
+    /// <summary>
+    /// Returns the simplest counterexample among the first few keys. It prefers few operations, and a stale value to a
+    /// missing one.
+    /// </summary>
+    /// <param name="failing">The operations of each key that is not linearizable.</param>
+    /// <param name="faults">The faults injected during the run.</param>
     public static Violation Explain(IEnumerable<LoadOperation[]> failing, IReadOnlyList<LoadFault> faults)
     {
         const int Tried = 8;

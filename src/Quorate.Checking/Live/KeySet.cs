@@ -1,6 +1,8 @@
 namespace Quorate.Checking.Live;
 
-/// <summary>Ten keys that were in use together, and all that was asked of them. Guarded by the lock of its <see cref="LiveVerdict"/>.</summary>
+/// <summary>
+/// Ten keys that were in use together, and all their operations. The lock of its <see cref="LiveVerdict"/> guards it.
+/// </summary>
 internal sealed class KeySet
 {
     private readonly List<LoadOperation> _operations = [];
@@ -8,28 +10,28 @@ internal sealed class KeySet
     private int _judgedChanges;
     private int _open;
 
-    /// <summary>Questions and answers so far.</summary>
+    /// <summary>The number of requests and completions so far.</summary>
     public int Changes { get; private set; }
 
-    /// <summary>Something was asked or answered since it was judged.</summary>
+    /// <summary>True if a request or completion was added since the last check.</summary>
     public bool IsChanged => Changes != _judgedChanges;
 
-    /// <summary>All is answered, or given up, and judged.</summary>
+    /// <summary>True if all operations have completed or timed out, and have been checked.</summary>
     public bool IsSettled => _open == 0 && !IsChanged;
 
-    /// <summary>There are eventual reads among its operations.</summary>
+    /// <summary>True if any operation is an eventual read.</summary>
     public bool HasEventualReads { get; private set; }
 
-    /// <summary>How much was asked.</summary>
+    /// <summary>The number of operations.</summary>
     public int Count => _operations.Count;
 
-    /// <summary>What came of it when it was judged last.</summary>
+    /// <summary>The result of the last check.</summary>
     public KeyJudgement Judgement { get; private set; }
 
-    /// <summary>The keys of which anything was asked.</summary>
+    /// <summary>The keys that have operations.</summary>
     public IEnumerable<int> Keys => _operations.Select(static operation => operation.Question.Key).Distinct();
 
-    /// <summary>Takes a question.</summary>
+    /// <summary>Records a request.</summary>
     public void Add(LoadOperation operation)
     {
         _operations.Add(operation);
@@ -38,8 +40,11 @@ internal sealed class KeySet
         HasEventualReads |= operation.Question.Kind == LoadKind.Eventual;
     }
 
-    /// <summary>Takes an answer.</summary>
-    /// <returns>Of an eventual read that was old: for how many microseconds, when it was asked; else 0.</returns>
+    /// <summary>Records a completion.</summary>
+    /// <returns>
+    /// For a stale eventual read, how many microseconds its value had been outdated at the time of the request.
+    /// Otherwise 0.
+    /// </returns>
     public long End(LoadOperation operation, in LoadAnswer answer, long now)
     {
         operation.End(answer, now);
@@ -54,15 +59,17 @@ internal sealed class KeySet
             return 0;
         }
 
-        // The first acknowledgement of something newer tells since when the value was old.
+        // The value became stale when a newer write was first acknowledged.
         int newer = acknowledged.FindIndex(one => one.Revision > revision);
         return newer < 0 ? 0 : Math.Max(0, operation.Invoked - acknowledged[newer].At);
     }
 
-    /// <summary>All operations as of now, for somebody who does not hold the lock.</summary>
+    /// <summary>Returns a snapshot of the operations, for use outside the lock.</summary>
     public LoadOperation[] Look() => [.. _operations.Select(static operation => operation.Answer.Outcome == LoadOutcome.Open ? operation.Copy() : operation)];
 
-    /// <summary>Takes what a look has come to.</summary>
+    /// <summary>
+    /// Stores the result of checking a snapshot that was taken at this value of <see cref="Changes"/>.
+    /// </summary>
     public void Judged(int changes, KeyJudgement judgement)
     {
         _judgedChanges = changes;

@@ -6,19 +6,22 @@ using Quorate.Checking.Checkers;
 namespace Quorate.Checking.Live;
 
 /// <summary>
-/// Judges a load while it runs: does all that its clients were told fit linearizable registers? It hears of each question before it is sent and of each answer after it has
-/// come; <see cref="Judge"/> is to be called once a second. Times are microseconds since the run began. Any thread.
+/// Checks a running load for linearizability. The load reports each request before sending it and each response after
+/// receiving it, and calls <see cref="Judge"/> once a second. Times are microseconds since the start of the run.
+/// Thread-safe.
 /// </summary>
-/// <param name="faults">Tells what was done to the nodes so far, for pictures and histories.</param>
+/// <param name="faults">Returns the faults injected so far, for diagrams and histories.</param>
 public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
 {
-    // Some 100 MB. What is older has been judged, and is forgotten.
+    // About 100 MB. Older operations are discarded once they are checked.
     private const int MostKept = 1_000_000;
 
     private readonly Lock _judging = new();
     private readonly Lock _gate = new();
     private readonly SortedDictionary<int, KeySet> _sets = [];
-    private readonly List<int> _processes = []; // By client: a new number after each question without an answer.
+
+    // Each client's process number, which changes after every unknown outcome.
+    private readonly List<int> _processes = [];
     private readonly LoadFigures _figures = new();
     private int _lastProcess;
     private int _kept;
@@ -28,35 +31,38 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
     private (int Read, int Keys) _again;
     private Violation? _violation;
 
-    /// <summary>Something was seen that cannot be. Nothing more is judged until <see cref="Begin"/>.</summary>
+    /// <summary>True if a violation was found. Checking then stops until <see cref="Begin"/>.</summary>
     public bool IsViolated
     {
         get { lock (_gate) { return _violation is not null; } }
     }
 
-    /// <summary>All that was asked is answered or given up, and judged.</summary>
+    /// <summary>True if all operations have completed or timed out, and have been checked.</summary>
     public bool IsSettled
     {
         get { lock (_gate) { return _sets.Values.All(static set => set.IsSettled); } }
     }
 
-    /// <summary>The verdict in a few words: <c>linearizable so far: 12,481 operations</c>, <c>VIOLATED: stale read</c> or <c>undecided</c>.</summary>
+    /// <summary>
+    /// The verdict in a few words: <c>linearizable so far: 12,481 operations</c>, <c>VIOLATED: stale read</c> or
+    /// <c>undecided</c>.
+    /// </summary>
     public string Sentence
     {
         get { lock (_gate) { return SentenceOf(Sum(), _violation); } }
     }
 
-    /// <summary>What cannot be, with a diagram for a terminal; null if all fits.</summary>
+    /// <summary>The explanation of the violation, with a text diagram, or null if there is none.</summary>
     public string? Explanation
     {
         get { lock (_gate) { return _violation?.Text; } }
     }
 
-    /// <summary>A client is about to ask.</summary>
-    /// <param name="question">What.</param>
-    /// <param name="node">Whom.</param>
-    /// <param name="now">The time, before it is sent.</param>
-    /// <returns>To tell of the answer.</returns>
+    /// <summary>Records a request that a client is about to send.</summary>
+    /// <param name="question">The request.</param>
+    /// <param name="node">The target node.</param>
+    /// <param name="now">The time before the request is sent.</param>
+    /// <returns>The operation to pass to <see cref="Ended"/>.</returns>
     public LoadOperation Asked(in LoadQuestion question, string node, long now)
     {
         lock (_gate)
@@ -64,7 +70,7 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
             int number = question.Key / LoadPlan.Keys;
             if (!_sets.TryGetValue(number, out KeySet? set))
             {
-                // Of keys that are forgotten nobody knows what may be read: their last reads are not judged.
+                // The history of discarded keys is gone, so their final reads are not checked.
                 set = new();
                 if (!question.IsLast) { _sets.Add(number, set); }
             }
@@ -78,10 +84,12 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
         }
     }
 
-    /// <summary>The client has its answer, or waits no longer: what comes later is not told.</summary>
-    /// <param name="operation">What <see cref="Asked"/> gave.</param>
-    /// <param name="answer">What came of it.</param>
-    /// <param name="now">The time, after all of the answer has come.</param>
+    /// <summary>
+    /// Records a response or a timeout. A response that arrives after the timeout must not be reported.
+    /// </summary>
+    /// <param name="operation">The result of <see cref="Asked"/>.</param>
+    /// <param name="answer">The outcome.</param>
+    /// <param name="now">The time after the whole response has arrived.</param>
     public void Ended(LoadOperation operation, in LoadAnswer answer, long now)
     {
         lock (_gate)
@@ -95,13 +103,16 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
         }
     }
 
-    /// <summary>Nobody asks any more, until somebody does.</summary>
+    /// <summary>Records that the load has paused.</summary>
     public void Stopped(long now)
     {
         lock (_gate) { _figures.Stopped(now); }
     }
 
-    /// <summary>The keys that are to be read once more when all is mended, and at the end (<see cref="LoadPlan.ReadAgain"/>): if an acknowledged write is gone by then, it shows.</summary>
+    /// <summary>
+    /// Returns the keys to read once more after all faults are healed, and at the end
+    /// (<see cref="LoadPlan.ReadAgain"/>). Those reads reveal lost writes.
+    /// </summary>
     /// <param name="firstKey">Keys below this number are left out, because the load has deleted them.</param>
     public ImmutableArray<int> KeysToReadAgain(int firstKey = 0)
     {
@@ -113,7 +124,7 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
         }
     }
 
-    /// <summary>Judges all keys of which something is new: those in use, and those whose last answer has just come.</summary>
+    /// <summary>Checks all key sets that have changed since the last call.</summary>
     public void Judge()
     {
         lock (_judging)
@@ -136,8 +147,8 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
         }
     }
 
-    /// <summary>Judges the eventual reads as if they promised as much as the others.</summary>
-    /// <returns>The member <c>verdict</c> that this gives.</returns>
+    /// <summary>Checks the eventual reads as if they were linearizable.</summary>
+    /// <returns>The resulting <c>verdict</c> field for the dashboard.</returns>
     public JsonObject JudgeEventualReads()
     {
         List<LoadOperation[]> looks;
@@ -153,7 +164,7 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
         return ToJson(sum, failing.Count == 0 ? null : KeyJudgement.Explain(failing, faults()));
     }
 
-    /// <summary>Forgets all. The questions from now on are about other keys (<see cref="LoadPlan.ChangeKeys"/>).</summary>
+    /// <summary>Discards all state. Later requests must use new keys (<see cref="LoadPlan.ChangeKeys"/>).</summary>
     public void Begin()
     {
         lock (_judging)
@@ -166,7 +177,7 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
         }
     }
 
-    /// <summary>Adds the members <c>load</c> and <c>verdict</c> to a scene of the dashboard.</summary>
+    /// <summary>Adds the fields <c>load</c> and <c>verdict</c> to a scene of the dashboard.</summary>
     public void AddTo(JsonObject scene, LoadSettings load, long now)
     {
         lock (_gate)
@@ -181,16 +192,18 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
         }
     }
 
-    /// <summary>Writes what was asked and heard, for <c>quorate check</c>.</summary>
-    /// <param name="stream">Where to; it is closed.</param>
-    /// <param name="about">What a reader should know of the run.</param>
-    /// <param name="withEventualReads">Also the eventual reads, which then are judged like the others.</param>
+    /// <summary>Writes the history for <c>quorate check</c>.</summary>
+    /// <param name="stream">The destination, which is closed afterwards.</param>
+    /// <param name="about">Metadata about the run.</param>
+    /// <param name="withEventualReads">True to include eventual reads, which are then checked like the others.</param>
     public void WriteHistory(Stream stream, JsonObject about, bool withEventualReads)
     {
         List<LoadOperation> operations;
         lock (_gate) { operations = [.. _sets.Values.SelectMany(static set => set.Look())]; }
         if (!withEventualReads) { operations.RemoveAll(static operation => operation.Question.Kind == LoadKind.Eventual); }
-        operations.Sort(static (a, b) => a.Invoked.CompareTo(b.Invoked)); // Keys are read again much later, and a process's lines are in order.
+
+        // Final reads come much later than their key set, and each process's events must be in time order.
+        operations.Sort(static (a, b) => a.Invoked.CompareTo(b.Invoked));
         using var writer = new HistoryWriter(stream, Models.Register.Name, about);
         foreach (HistoryEvent line in faults().SelectMany(static fault => fault.ToHistory())) { writer.Write(line); }
         foreach (HistoryEvent line in operations.SelectMany(static operation => operation.ToHistory())) { writer.Write(line); }
@@ -216,7 +229,7 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
 
     private KeyJudgement Sum() => _sets.Values.Aggregate(_forgotten, static (sum, set) => sum + set.Judgement);
 
-    // The oldest, if they are judged; the last two may still be asked about.
+    // Discards the oldest key sets once they are settled. The newest two may still receive requests.
     private void Forget()
     {
         while (_kept > MostKept && _sets.Count > 2 && _sets.First() is { Value.IsSettled: true } oldest)

@@ -3,7 +3,10 @@ using System.Text.Json.Nodes;
 
 namespace Quorate.Checking.Live;
 
-/// <summary>What came of the load, as the page shows it: counts, times, the last minute by node, and gaps. Guarded by the lock of its <see cref="LiveVerdict"/>.</summary>
+/// <summary>
+/// The load's statistics for the dashboard: counts, latencies, the last minute per node, and availability gaps. The
+/// lock of its <see cref="LiveVerdict"/> guards it.
+/// </summary>
 internal sealed class LoadFigures
 {
     private const long SpanMicros = 500_000;
@@ -17,9 +20,9 @@ internal sealed class LoadFigures
     private int _lastGap;
     private int _openWrites;
     private bool _wantsWrite; // The wait includes a write, so only an acknowledged write ends it.
-    private long _waitingSince = -1; // Requests have needed the leader since then, without success; -1 if none has.
+    private long _waitingSince = -1; // When requests began to wait for the leader without success, or -1.
 
-    /// <summary>A question leaves.</summary>
+    /// <summary>Records a request.</summary>
     public void Asked(LoadKind kind, long now)
     {
         // Linearizable reads count too: during an election, all clients may be waiting for one, and send no write.
@@ -30,9 +33,9 @@ internal sealed class LoadFigures
         _wantsWrite = true;
     }
 
-    /// <summary>It has ended.</summary>
-    /// <param name="operation">With its outcome.</param>
-    /// <param name="isOld">It is an eventual read that found what had been replaced.</param>
+    /// <summary>Records a completion.</summary>
+    /// <param name="operation">The completed operation.</param>
+    /// <param name="isOld">True for an eventual read that returned a stale value.</param>
     public void Ended(LoadOperation operation, bool isOld)
     {
         long now = operation.Returned;
@@ -50,10 +53,10 @@ internal sealed class LoadFigures
         if (outcome == LoadOutcome.Ok) { EndGap(now, _openWrites > 0 ? now : -1); }
     }
 
-    /// <summary>Nobody asks any more, so nobody misses an answer.</summary>
+    /// <summary>Ends any open gap, because the load has paused.</summary>
     public void Stopped(long now) => EndGap(now, -1);
 
-    /// <summary>The member <c>load</c> of a scene.</summary>
+    /// <summary>Returns the <c>load</c> field of a scene.</summary>
     public JsonObject ToJson(LoadSettings settings, long now)
     {
         while (_spans.Count > 0 && _spans.Keys.First() <= now / SpanMicros - Spans) { _spans.Remove(_spans.Keys.First()); }
@@ -68,7 +71,7 @@ internal sealed class LoadFigures
         return json;
     }
 
-    /// <summary>Microseconds as the page has times: seconds.</summary>
+    /// <summary>Converts microseconds to the seconds that the dashboard uses.</summary>
     public static double Seconds(long micros) => Math.Round(micros / 1e6, 6);
 
     private void EndGap(long now, long waitingSince)
@@ -89,7 +92,7 @@ internal sealed class LoadFigures
 
     private sealed class Counts
     {
-        private readonly long[] _latest = new long[1000]; // Microseconds of the last answers.
+        private readonly long[] _latest = new long[1000]; // The latest latencies, in microseconds.
         private long _ok;
         private long _refused;
         private long _unknown;

@@ -3,29 +3,29 @@ using Quorate.Checking.Checkers;
 
 namespace Quorate.Checking.Live;
 
-/// <summary>How a question of the load ended.</summary>
+/// <summary>The outcome of a request of the load.</summary>
 public enum LoadOutcome
 {
-    /// <summary>Not yet.</summary>
+    /// <summary>The request is still in flight.</summary>
     Open,
 
-    /// <summary>It was answered.</summary>
+    /// <summary>The request succeeded.</summary>
     Ok,
 
-    /// <summary>It had and will have no effect.</summary>
+    /// <summary>The request was rejected, and never takes effect.</summary>
     Refused,
 
-    /// <summary>No answer tells: it may have happened, or may happen yet.</summary>
+    /// <summary>The request may have taken effect, or still may.</summary>
     Unknown,
 }
 
-/// <summary>What a client heard.</summary>
-/// <param name="Outcome">How it ended.</param>
-/// <param name="Value">What a read found; 0: nothing; -1: what no client of the load has written.</param>
-/// <param name="Revision">Of a write its own, of a read that of the value; 0: there is none.</param>
+/// <summary>The response to a request of the load.</summary>
+/// <param name="Outcome">The outcome.</param>
+/// <param name="Value">The value that a read returned: 0 for none, or -1 for a value that the load never wrote.</param>
+/// <param name="Revision">The revision of the write, or of the value that was read. 0 if there is none.</param>
 public readonly record struct LoadAnswer(LoadOutcome Outcome, int Value = 0, long Revision = 0);
 
-/// <summary>A question of the load and what became of it. <see cref="LiveVerdict"/> makes and changes it.</summary>
+/// <summary>A request of the load and its outcome. Only <see cref="LiveVerdict"/> creates and updates it.</summary>
 public sealed class LoadOperation
 {
     internal LoadOperation(KeySet set, in LoadQuestion question, string node, int process, long now)
@@ -37,13 +37,13 @@ public sealed class LoadOperation
         Invoked = now;
     }
 
-    /// <summary>What was asked.</summary>
+    /// <summary>The request.</summary>
     public LoadQuestion Question { get; }
 
-    /// <summary>Whom.</summary>
+    /// <summary>The target node.</summary>
     public string Node { get; }
 
-    /// <summary>When, in microseconds since the run began.</summary>
+    /// <summary>The time of the request, in microseconds since the start of the run.</summary>
     public long Invoked { get; }
 
     internal KeySet Set { get; }
@@ -62,7 +62,9 @@ public sealed class LoadOperation
 
     internal LoadOperation Copy() => (LoadOperation)MemberwiseClone();
 
-    /// <summary>For the checker; null if it says nothing about the key.</summary>
+    /// <summary>
+    /// Converts the operation for the register checker. Returns null if it does not constrain the key.
+    /// </summary>
     internal RegisterOperation? ToRegister()
     {
         bool isOk = Answer.Outcome == LoadOutcome.Ok;
@@ -78,7 +80,7 @@ public sealed class LoadOperation
         };
     }
 
-    /// <summary>The lines of a history.</summary>
+    /// <summary>Converts the operation to history events.</summary>
     internal IEnumerable<HistoryEvent> ToHistory()
     {
         string function = Question.Kind == LoadKind.Write ? "write" : "read";

@@ -3,41 +3,46 @@ using Quorate.Core;
 
 namespace Quorate.Checking.Live;
 
-/// <summary>What a client of the load does.</summary>
+/// <summary>The type of a request of the load.</summary>
 public enum LoadKind
 {
     /// <summary>Sets a key.</summary>
     Write,
 
-    /// <summary>Reads it, linearizably.</summary>
+    /// <summary>A linearizable read.</summary>
     Linearizable,
 
-    /// <summary>Reads it as the node that is asked has it.</summary>
+    /// <summary>A read of the target node's local state, which may be stale.</summary>
     Eventual,
 }
 
-/// <summary>What a client asks.</summary>
-/// <param name="Client">Who, from 0.</param>
-/// <param name="Key">The key's number; <see cref="LoadPlan.NameOf"/> is its name.</param>
-/// <param name="Kind">What is done to it.</param>
-/// <param name="Value">What a write sets, from 1, no two the same; 0 of reads.</param>
-/// <param name="IsLast">The key has been left alone since its time was over, and is read once more: what was acknowledged must still be there.</param>
+/// <summary>A request of the load.</summary>
+/// <param name="Client">The client's number, from 0.</param>
+/// <param name="Key">The key's number. <see cref="LoadPlan.NameOf"/> returns its name.</param>
+/// <param name="Kind">The type of the request.</param>
+/// <param name="Value">For a write, a unique value from 1. For a read, 0.</param>
+/// <param name="IsLast">
+/// True for the final read of a key that is no longer in use, which checks that acknowledged writes survived.
+/// </param>
 public readonly record struct LoadQuestion(int Client, int Key, LoadKind Kind, int Value = 0, bool IsLast = false);
 
 /// <summary>
-/// Decides what the clients of a lab do, on real processes and in a simulation alike. Ten keys at a time, others every five seconds: a history is linearizable exactly
-/// if that of each key is (Herlihy and Wing, 1990), so short histories judge a long run. For one thread.
+/// Generates the lab's requests, both for real processes and in a simulation. It uses ten keys at a time, and switches
+/// to new ones every five seconds. Linearizability is local (Herlihy and Wing, 1990), so short histories per key
+/// suffice to check a long run. Not thread-safe.
 /// </summary>
-/// <param name="random">All that is left to chance.</param>
+/// <param name="random">The source of all random choices.</param>
 public sealed class LoadPlan(Prng random)
 {
-    /// <summary>Keys that are in use at a time.</summary>
+    /// <summary>The number of keys in use at a time.</summary>
     public const int Keys = 10;
 
-    /// <summary>How long, in microseconds.</summary>
+    /// <summary>How long a set of keys stays in use, in microseconds.</summary>
     public const long KeyMicros = 5_000_000;
 
-    /// <summary>How long a client waits for an answer, in microseconds. A server itself takes up to seven seconds to say that it does not know.</summary>
+    /// <summary>
+    /// The client timeout, in microseconds. A server takes up to seven seconds to report an unknown outcome itself.
+    /// </summary>
     public const long PatienceMicros = 1_000_000;
 
     private readonly Queue<int> _last = new();
@@ -45,15 +50,15 @@ public sealed class LoadPlan(Prng random)
     private long _until;
     private int _value;
 
-    /// <summary>Keys wait for their last read, which is asked even of a load that is off.</summary>
+    /// <summary>True while final reads are queued. They are sent even if the load is off.</summary>
     public bool HasLastReads => _last.Count > 0;
 
     /// <summary>The name of a key in histories.</summary>
     public static string NameOf(int key) => string.Create(CultureInfo.InvariantCulture, $"{key / Keys}.{key % Keys}");
 
-    /// <summary>What a client asks now.</summary>
-    /// <param name="client">Who, from 0.</param>
-    /// <param name="settings">The load as it is now.</param>
+    /// <summary>Returns a client's next request.</summary>
+    /// <param name="client">The client's number, from 0.</param>
+    /// <param name="settings">The current settings.</param>
     /// <param name="now">Microseconds since the run began.</param>
     public LoadQuestion Next(int client, LoadSettings settings, long now)
     {
@@ -70,22 +75,22 @@ public sealed class LoadPlan(Prng random)
             : new(client, key, settings.HasEventualReads ? LoadKind.Eventual : LoadKind.Linearizable);
     }
 
-    /// <summary>When a client asks again, if it has its answer by then.</summary>
-    /// <param name="settings">The load as it is now.</param>
-    /// <param name="asked">When it asked last.</param>
+    /// <summary>Returns the time of a client's next request, provided that the previous one has completed.</summary>
+    /// <param name="settings">The current settings.</param>
+    /// <param name="asked">The time of the client's previous request.</param>
     public long After(LoadSettings settings, long asked)
     {
         long mean = 1_000_000 / settings.Rate;
         return asked + random.Between(mean / 2, mean * 3 / 2);
     }
 
-    /// <summary>These keys are read once more, before anything else is asked.</summary>
+    /// <summary>Queues a final read of each key, ahead of all other requests.</summary>
     public void ReadAgain(IEnumerable<int> keys)
     {
         foreach (int key in keys) { _last.Enqueue(key); }
     }
 
-    /// <summary>Nothing that was asked so far is asked about again: other keys from now on, and no last reads. For a new <see cref="LiveVerdict"/>.</summary>
+    /// <summary>Switches to new keys and drops the queued final reads, for a reset <see cref="LiveVerdict"/>.</summary>
     public void ChangeKeys()
     {
         _until = 0;

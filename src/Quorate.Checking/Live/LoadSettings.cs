@@ -3,34 +3,37 @@ using System.Text.Json.Nodes;
 
 namespace Quorate.Checking.Live;
 
-/// <summary>How many clients ask the nodes of a lab, how often, and what. The page and files write it alike.</summary>
+/// <summary>The settings of the lab's load. The dashboard and files use the same JSON form.</summary>
 public sealed record LoadSettings
 {
-    /// <summary>Any node may be asked.</summary>
+    /// <summary>The value of <see cref="Ask"/> that allows any node.</summary>
     public const string AnyNode = "any";
 
     private const int MostClients = 64;
     private const int MostRate = 1000;
 
-    /// <summary>The clients ask.</summary>
+    /// <summary>True while the clients send requests.</summary>
     public bool IsOn { get; init; }
 
-    /// <summary>Clients, each with one question at a time. Default: 8.</summary>
+    /// <summary>The number of clients, each with one request in flight. Default: 8.</summary>
     public int Clients { get; init; } = 8;
 
-    /// <summary>Questions a second of each client, if the answers are quick enough. Default: 50.</summary>
+    /// <summary>The target number of requests per second for each client. Default: 50.</summary>
     public int Rate { get; init; } = 50;
 
-    /// <summary>Reads may be answered by any replica as it is, without asking a majority.</summary>
+    /// <summary>True if any replica may serve reads from its local state, without a quorum.</summary>
     public bool HasEventualReads { get; init; }
 
-    /// <summary>The node that all ask, or <see cref="AnyNode"/>.</summary>
+    /// <summary>The node that all clients use, or <see cref="AnyNode"/>.</summary>
     public string Ask { get; init; } = AnyNode;
 
-    /// <summary>The node that a question goes to, or <see cref="AnyNode"/>. Writes beside eventual reads go to any: where nobody can write, nothing would become old.</summary>
+    /// <summary>
+    /// Returns the target node of a request, or <see cref="AnyNode"/>. With eventual reads, writes go to any node.
+    /// Otherwise an isolated node would block them, and no read could become stale.
+    /// </summary>
     public string NodeFor(in LoadQuestion question) => question.IsLast || (HasEventualReads && question.Kind == LoadKind.Write) ? AnyNode : Ask;
 
-    /// <summary>As the page and files have it.</summary>
+    /// <summary>Returns the JSON form.</summary>
     public JsonObject ToJson() => new()
     {
         ["on"] = IsOn,
@@ -40,10 +43,10 @@ public sealed record LoadSettings
         ["ask"] = Ask,
     };
 
-    /// <summary>These settings with what an object names of them; mistakes are added to the problems.</summary>
-    /// <param name="changes">An object; what it does not name stays.</param>
-    /// <param name="nodes">Names of the nodes.</param>
-    /// <param name="problems">Gets a sentence for each mistake.</param>
+    /// <summary>Returns these settings with the changes applied.</summary>
+    /// <param name="changes">A JSON object. Settings that it omits keep their values.</param>
+    /// <param name="nodes">The names of the nodes.</param>
+    /// <param name="problems">Receives an error message for each invalid field.</param>
     public LoadSettings With(JsonElement changes, IReadOnlyCollection<string> nodes, ICollection<string> problems)
     {
         if (changes.ValueKind != JsonValueKind.Object)
@@ -88,7 +91,7 @@ public sealed record LoadSettings
                 case "ask":
                     Wrong($"one of {AnyNode}, {string.Join(", ", nodes)}");
                     break;
-                case "at" or "do" or "in": // Of a step, and of a request.
+                case "at" or "do" or "in": // These fields belong to the enclosing step or request.
                     break;
                 default:
                     problems.Add(

@@ -3,12 +3,14 @@ using Quorate.Checking.Checkers;
 
 namespace Quorate.Checking.Live;
 
-/// <summary>A counter-example as the page draws it: bars of clients, faults below them, and why there is no order.</summary>
+/// <summary>
+/// A counterexample for the dashboard: the clients' operations as bars, the faults, and the contradiction.
+/// </summary>
 internal static class ViolationPicture
 {
-    /// <summary>The member <c>picture</c> of a verdict.</summary>
-    /// <param name="violation">Of registers whose values are each written once.</param>
-    /// <param name="faults">Those of the same time are drawn.</param>
+    /// <summary>Returns the <c>picture</c> field of a verdict.</summary>
+    /// <param name="violation">A violation of a register whose values are unique.</param>
+    /// <param name="faults">The faults. Those that overlap the operations are drawn.</param>
     public static JsonObject Of(Violation violation, IReadOnlyList<LoadFault> faults)
     {
         HistoryOperation[] operations = [.. violation.Operations.OrderBy(static operation => operation.Invoked)];
@@ -38,9 +40,10 @@ internal static class ViolationPicture
     private static string InClients(string text) => text.Replace("process ", "client ", StringComparison.Ordinal);
 
     /// <summary>
-    /// Two values, each of which came before the other: where every value is written once, any contradiction that is not of one value alone holds such two (`Zones`).
+    /// Finds two values that must each precede the other. If values are unique, every violation that involves more than
+    /// one value contains such a pair (see <see cref="Zones"/>).
     /// </summary>
-    /// <returns>The operation that shows it, and the sentences that tell it.</returns>
+    /// <returns>The operation that reveals the contradiction, and the sentences that explain it.</returns>
     private static (HistoryOperation Odd, string[] Order) Contradiction(HistoryOperation[] operations)
     {
         ILookup<string, HistoryOperation> byValue = operations.ToLookup(ValueOf);
@@ -74,7 +77,7 @@ internal static class ViolationPicture
         return (operations[^1], []);
     }
 
-    // Something about the one value had ended before something about the other began; null if not.
+    // Returns an operation on the first value that ended before an operation on the second began, or null.
     private static (HistoryOperation Earlier, HistoryOperation Later)? EndAndBegin(IGrouping<string, HistoryOperation> one, IGrouping<string, HistoryOperation> other)
     {
         HistoryOperation earlier = one.MinBy(static operation => operation.Returned)!;

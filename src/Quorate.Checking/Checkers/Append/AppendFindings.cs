@@ -1,6 +1,9 @@
 namespace Quorate.Checking.Checkers;
 
-/// <summary>What is wrong with a history of transactions, by rule; the first of each kind is told in full.</summary>
+/// <summary>
+/// Collects the violations in a history of transactions. It reports the first of each rule in full, and counts the
+/// others.
+/// </summary>
 internal sealed class AppendFindings
 {
     private readonly History _history;
@@ -14,17 +17,17 @@ internal sealed class AppendFindings
         _options = options;
     }
 
-    /// <summary>Notes a violation.</summary>
+    /// <summary>Records a violation.</summary>
     public void Add(string rule, string says, params IReadOnlyList<Transaction> by)
     {
         int count = _counts[rule] = _counts.GetValueOrDefault(rule) + 1;
         if (count == 1) { _first.Add((rule, says, [.. by])); }
     }
 
-    /// <summary>True if the rule is broken somewhere.</summary>
+    /// <summary>True if the rule has been violated.</summary>
     public bool Has(string rule) => _counts.ContainsKey(rule);
 
-    /// <summary>One violation for each broken rule.</summary>
+    /// <summary>Returns one violation for each violated rule.</summary>
     public IReadOnlyList<Violation> ToViolations() => [.. _first.Select(f =>
     {
         int more = _counts[f.Rule] - 1;

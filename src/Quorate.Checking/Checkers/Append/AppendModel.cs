@@ -1,8 +1,9 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Transactions over lists: <c>txn</c> with steps that append a value to a list or read a whole list. Exact for serializability:
-/// a history passes if and only if some order of the committed transactions gives every answer.
+/// The list-append model: each <c>txn</c> has steps that append a value to a list or read a whole list. The check is
+/// exact for serializability: a history passes if and only if some order of the committed transactions explains every
+/// response.
 /// </summary>
 internal sealed class AppendModel : IModel
 {
@@ -45,7 +46,8 @@ internal sealed class AppendModel : IModel
         _ => "snapshot-isolation",
     };
 
-    // The weaker the edges that make a cycle, the worse it is; what was told as worse is not told again.
+    // Searches from the most severe anomaly to the least, by adding edge types. A transaction that is in a reported
+    // cycle is not reported again.
     private static void FindCycles(DependencyGraph graph, ConsistencyLevel level, AppendFindings findings)
     {
         bool isStrict = level == ConsistencyLevel.StrictSerializable;

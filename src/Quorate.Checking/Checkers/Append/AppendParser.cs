@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Quorate.Checking.Checkers;
 
-/// <summary>Reads transactions, and finds what is wrong inside a single one.</summary>
+/// <summary>Parses transactions, and detects the anomalies within a single transaction.</summary>
 internal sealed class AppendParser
 {
     private readonly AppendFindings _findings;
@@ -14,7 +14,7 @@ internal sealed class AppendParser
 
     public List<Transaction> Transactions { get; } = [];
 
-    /// <exception cref="HistoryException">It is no transaction over lists.</exception>
+    /// <exception cref="HistoryException">The operation is not a transaction over lists.</exception>
     public void Take(HistoryOperation operation)
     {
         if (operation.Function != "txn")
@@ -36,7 +36,7 @@ internal sealed class AppendParser
         }
     }
 
-    /// <summary>A transaction's steps in a line: "append x 1, r y [2 3]".</summary>
+    /// <summary>Formats a transaction's steps on one line: "append x 1, r y [2 3]".</summary>
     public static string LabelOf(HistoryOperation operation)
     {
         bool isAnswered = operation.Outcome == HistoryOutcome.Ok;
@@ -99,7 +99,7 @@ internal sealed class AppendParser
     {
         string[] seen = value.ValueKind switch
         {
-            JsonValueKind.Null => [], // A list that nobody has appended to yet.
+            JsonValueKind.Null => [], // A list without any append yet.
             JsonValueKind.Array => [.. value.EnumerateArray().Select(v => Values.TextOf(v) ?? throw Bad(told))],
             _ => throw Bad(told),
         };
@@ -118,7 +118,7 @@ internal sealed class AppendParser
 
         known.Others ??= seen[..others];
         var read = new ListRead(transaction, list, known.Others);
-        if (transaction.Reads.Any(r => r.List == list)) { return; } // The same again.
+        if (transaction.Reads.Any(r => r.List == list)) { return; } // A repeated read adds no information.
         transaction.Reads.Add(read);
         list.Reads.Add(read);
     }

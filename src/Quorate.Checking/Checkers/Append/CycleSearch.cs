@@ -1,12 +1,14 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Looks for cycles made of some kinds of edges; on request only for cycles without two adjacent anti-dependencies, which is what
-/// snapshot isolation forbids (Cerone and Gotsman, "Analysing snapshot isolation", 2016).
+/// Finds cycles that use only the given edge types. It can be restricted to cycles without two adjacent
+/// anti-dependencies, which are the ones that snapshot isolation forbids (Cerone and Gotsman, "Analysing snapshot
+/// isolation", 2016).
 /// </summary>
 /// <remarks>
-/// A state is a node and whether it was entered by an anti-dependency. Where adjacent ones are forbidden, such a state has no
-/// further anti-dependency; so cycles of states are exactly the cycles wanted, and Tarjan's algorithm finds them in linear time.
+/// A search state is a node plus a flag that says whether an anti-dependency led to it. In the restricted search, a
+/// flagged state has no outgoing anti-dependency. Cycles of states are then exactly the wanted cycles, and Tarjan's
+/// algorithm finds them in linear time.
 /// </remarks>
 internal sealed class CycleSearch
 {
@@ -23,7 +25,7 @@ internal sealed class CycleSearch
         _component = new int[graph.Nodes * 2];
     }
 
-    /// <summary>A short cycle from each strongly connected part, as edges.</summary>
+    /// <summary>Returns the edges of one short cycle from each strongly connected component.</summary>
     public IEnumerable<DependencyEdge[]> Cycles()
     {
         foreach (int[] part in Parts())
@@ -39,10 +41,11 @@ internal sealed class CycleSearch
         }
     }
 
-    // In a part of thousands a few starts are enough for a cycle that can be read, if they are near what is wrong.
+    // Even in a large component, a few start nodes yield a readable cycle if they are near the anomaly.
     private const int MostStarts = 8;
 
-    // Most edges lead forward in time; every cycle needs one that does not, and the one that leads back furthest is the likely culprit.
+    // Most edges point forward in time. Every cycle has one that does not, and the edge that points back furthest is
+    // the likely cause.
     private long BackInTime(int state)
     {
         long most = long.MinValue;
@@ -68,7 +71,8 @@ internal sealed class CycleSearch
         return !(entered && edge.Kind == Dependency.Anti);
     }
 
-    // Tarjan's strongly connected components, without recursion; parts of one state are no cycle, since no edge leads to itself.
+    // Tarjan's strongly connected components, without recursion. The graph has no self-loops, so a component of one
+    // state has no cycle.
     private List<int[]> Parts()
     {
         int count = _component.Length;
@@ -131,7 +135,8 @@ internal sealed class CycleSearch
         return parts;
     }
 
-    // Breadth first within the part; steps between helpers are free, so that what counts is the number of transactions.
+    // A breadth-first search within the component. Auxiliary nodes cost nothing, so the length is the number of
+    // transactions.
     private DependencyEdge[] ShortestFrom(int start)
     {
         var cameBy = new Dictionary<int, (int State, DependencyEdge Edge)>();

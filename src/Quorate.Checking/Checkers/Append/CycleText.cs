@@ -3,10 +3,10 @@ using System.Text;
 
 namespace Quorate.Checking.Checkers;
 
-/// <summary>A cycle of transactions in words: why each must come before the next.</summary>
+/// <summary>Explains a cycle of transactions: why each must precede the next.</summary>
 internal static class CycleText
 {
-    /// <summary>One line for each step between transactions.</summary>
+    /// <summary>Returns one line for each dependency in the cycle.</summary>
     public static string Of(DependencyGraph graph, DependencyEdge[] cycle)
     {
         var text = new StringBuilder();
@@ -18,7 +18,7 @@ internal static class CycleText
             if (graph.IsTransaction(edge.From)) { first = edge; }
             if (!graph.IsTransaction(edge.To)) { continue; }
 
-            // Through a helper: the kind is that of the first half, the append that of the second.
+            // For a path through an auxiliary node, the first edge has the type and the last edge has the append.
             text.AppendLine(CultureInfo.InvariantCulture, $"  {Name(graph, first.From)} comes before {Name(graph, edge.To)}: {Why(first.Kind, edge.Append)}");
         }
 

@@ -1,37 +1,38 @@
 namespace Quorate.Checking.Checkers;
 
-/// <summary>Why one transaction must come before another (Adya, 1999).</summary>
+/// <summary>The reason why a transaction A must precede a transaction B (Adya, 1999).</summary>
 [Flags]
 internal enum Dependency
 {
     None = 0,
 
-    /// <summary>ww: the other appended after it to the same list.</summary>
+    /// <summary>ww: B appended to the same list after A.</summary>
     Write = 1,
 
-    /// <summary>wr: the other read what it had appended.</summary>
+    /// <summary>wr: B read what A appended.</summary>
     Read = 2,
 
-    /// <summary>rw: the other appended what it had not yet read (anti-dependency).</summary>
+    /// <summary>rw, an anti-dependency: B appended a value that A's read did not see.</summary>
     Anti = 4,
 
-    /// <summary>It had ended before the other began.</summary>
+    /// <summary>A completed before B began.</summary>
     RealTime = 8,
 
-    /// <summary>The second half of an anti-dependency that goes through a helper node.</summary>
+    /// <summary>The second half of an anti-dependency that passes through an auxiliary node.</summary>
     Continued = 16,
 }
 
 /// <summary>An edge of the graph.</summary>
-/// <param name="From">Node that comes first.</param>
-/// <param name="To">Node that comes later.</param>
-/// <param name="Kind">Why.</param>
-/// <param name="Append">The append that the reason is about; null for real time.</param>
+/// <param name="From">The earlier node.</param>
+/// <param name="To">The later node.</param>
+/// <param name="Kind">The type of dependency.</param>
+/// <param name="Append">The append that causes the dependency, or null for a real-time edge.</param>
 internal readonly record struct DependencyEdge(int From, int To, Dependency Kind, ListAppend? Append);
 
 /// <summary>
-/// Transactions and what must come before what. Nodes beyond the transactions are helpers that keep the number of edges linear: a
-/// chain of ends for real time, and for each list one node between the readers of its whole order and its unseen appends.
+/// The dependency graph of the committed transactions. Auxiliary nodes, numbered after the transactions, keep the
+/// number of edges linear. One chain of completion times represents real time. One node per list connects the readers
+/// of its whole known order to its unobserved appends.
 /// </summary>
 internal sealed class DependencyGraph
 {
@@ -49,10 +50,10 @@ internal sealed class DependencyGraph
 
     public int Nodes { get; private set; }
 
-    /// <summary>True for a transaction, false for a helper.</summary>
+    /// <summary>True for a transaction, false for an auxiliary node.</summary>
     public bool IsTransaction(int node) => node < Transactions.Count;
 
-    /// <summary>Edges that begin at a node.</summary>
+    /// <summary>Returns the outgoing edges of a node.</summary>
     public ReadOnlySpan<DependencyEdge> From(int node) => _sorted.AsSpan(_first[node].._first[node + 1]);
 
     public static DependencyGraph Build(IReadOnlyList<Transaction> committed, IEnumerable<AppendList> lists, bool withRealTime)
@@ -78,7 +79,7 @@ internal sealed class DependencyGraph
         foreach (ListRead read in list.Reads)
         {
             int seen = read.Seen.Length;
-            if (seen > list.Order.Length) { continue; } // The list's order could not be found.
+            if (seen > list.Order.Length) { continue; } // The list's version order is unknown.
             if (seen > 0) { Add(list.Order[seen - 1].By, read.By, Dependency.Read, list.Order[seen - 1]); }
             if (seen < list.Order.Length)
             {
@@ -86,8 +87,9 @@ internal sealed class DependencyGraph
             }
             else if (late.Contains(read.By))
             {
-                // It read the whole order and then appended, so its append is the next. (If there are two of its kind, that is a
-                // lost update, told already, and edges to some others suffice.) It must not come before itself, so no helper.
+                // The transaction read the whole order and then appended, so its append is the next version. Two such
+                // transactions are a lost update, which is already reported, so a few edges suffice. The auxiliary node
+                // is not used, because it would create a cycle from the transaction to itself.
                 foreach (ListAppend unseen in list.Unseen.Where(a => a.By != read.By).Take(haveRivals ? MostDirect : int.MaxValue))
                 {
                     Add(read.By, unseen.By, haveRivals ? Dependency.Anti : Dependency.Write, unseen);
@@ -113,7 +115,8 @@ internal sealed class DependencyGraph
         if (from != to) { _edges.Add(new(from.Node, to.Node, kind, append)); }
     }
 
-    // ended -> end 1 -> end 2 -> .. -> begins: whoever ended before another began comes before it.
+    // Each transaction points to its completion time in a chain, and the chain points to the transactions that begin
+    // later.
     private void AddRealTime()
     {
         Transaction[] ends = [.. Transactions.Where(t => !t.Source.IsUnknown).OrderBy(t => t.Source.Returned)];

@@ -1,22 +1,22 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>An append of one value to one list.</summary>
-/// <param name="By">Who.</param>
-/// <param name="List">Where.</param>
-/// <param name="Value">What; each value once in a list.</param>
+/// <param name="By">The transaction.</param>
+/// <param name="List">The list.</param>
+/// <param name="Value">The value, which is unique within the list.</param>
 internal sealed record ListAppend(Transaction By, AppendList List, string Value)
 {
-    /// <summary>True if the transaction appends nothing more to this list.</summary>
+    /// <summary>True if this is the transaction's last append to the list.</summary>
     public bool IsFinal { get; set; } = true;
 }
 
-/// <summary>A read of one list, without what the reader itself had appended by then.</summary>
-/// <param name="By">Who.</param>
-/// <param name="List">Of which.</param>
-/// <param name="Seen">Values of others, in order.</param>
+/// <summary>A read of one list, excluding the reader's own earlier appends.</summary>
+/// <param name="By">The transaction.</param>
+/// <param name="List">The list.</param>
+/// <param name="Seen">The values that other transactions appended, in order.</param>
 internal sealed record ListRead(Transaction By, AppendList List, string[] Seen);
 
-/// <summary>One list: who appended what, and what was read.</summary>
+/// <summary>The appends and reads of one list.</summary>
 internal sealed class AppendList
 {
     public AppendList(string name) => Name = name;
@@ -27,30 +27,30 @@ internal sealed class AppendList
 
     public List<ListRead> Reads { get; } = [];
 
-    /// <summary>All values that some read shows.</summary>
+    /// <summary>All values that any read returned.</summary>
     public HashSet<string> Seen { get; } = [];
 
-    /// <summary>The appends in the order that the longest read shows; empty if the reads disagree.</summary>
+    /// <summary>The version order, as the longest read shows it. Empty if the reads are inconsistent.</summary>
     public ListAppend[] Order { get; set; } = [];
 
-    /// <summary>Committed appends that no read shows, so that they come after all of <see cref="Order"/>.</summary>
+    /// <summary>The committed appends that no read observed. They follow all of <see cref="Order"/>.</summary>
     public List<ListAppend> Unseen { get; } = [];
 }
 
-/// <summary>One transaction. Its steps took effect all or not at all.</summary>
+/// <summary>One transaction, whose steps took effect atomically or not at all.</summary>
 internal sealed class Transaction
 {
     public Transaction(HistoryOperation source) => Source = source;
 
     public HistoryOperation Source { get; }
 
-    /// <summary>Node of the graph; -1 unless it certainly committed.</summary>
+    /// <summary>Its node in the dependency graph, or -1 unless it is known to have committed.</summary>
     public int Node { get; set; } = -1;
 
     public List<ListAppend> Appends { get; } = [];
 
     public List<ListRead> Reads { get; } = [];
 
-    /// <summary>Its steps as they were answered: "append x 1, r y [2 3]".</summary>
+    /// <summary>Its steps and their results: "append x 1, r y [2 3]".</summary>
     public string Label => AppendParser.LabelOf(Source);
 }

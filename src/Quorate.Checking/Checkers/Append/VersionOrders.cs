@@ -1,13 +1,18 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// What the reads tell about the order of appends. A list keeps its whole past, so the longest read of it is the order of its versions,
-/// and every other read must be a beginning of that (Kingsbury and Alvaro, "Elle", 2020).
+/// Infers the order of appends from the reads. A list contains its whole history, so its longest read gives the version
+/// order, and every other read must be a prefix of that one (Kingsbury and Alvaro, "Elle", 2020).
 /// </summary>
 internal static class VersionOrders
 {
-    /// <summary>Finds reads that no serial run can give, and each list's order.</summary>
-    /// <returns>The transactions that certainly committed: answered ones, and unanswered ones of which something was read.</returns>
+    /// <summary>
+    /// Reports the reads that no serial execution can produce, and computes each list's version order.
+    /// </summary>
+    /// <returns>
+    /// The transactions known to have committed: the acknowledged ones, and those of unknown outcome whose appends were
+    /// observed.
+    /// </returns>
     public static List<Transaction> Find(AppendParser parsed, AppendFindings findings)
     {
         foreach (AppendList list in parsed.Lists) { CheckReads(list, findings); }
@@ -66,7 +71,7 @@ internal static class VersionOrders
                 "incompatible order", $"Two reads of {list.Name} show its values in orders of which neither begins the other.", longest!.By, read.By);
         }
 
-        if (!isSound) { return; } // What is wrong has been told, and no order of the list can be trusted.
+        if (!isSound) { return; } // The anomaly is already reported, and the order cannot be trusted.
         list.Order = [.. order.Select(v => list.Appends[v])];
         list.Unseen.AddRange(list.Appends.Values.Where(a => a.By.Node >= 0 && !list.Seen.Contains(a.Value)));
         foreach (IGrouping<int, ListRead> same in list.Reads.Where(r => r.By.Appends.Exists(a => a.List == list)).GroupBy(r => r.Seen.Length))

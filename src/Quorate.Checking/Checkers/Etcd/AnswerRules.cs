@@ -1,9 +1,12 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>Compares one answer with the store as the table has it now. Where the table is unsure, every answer that could be is right.</summary>
+/// <summary>
+/// Checks one response against the current state of the <see cref="StoreTable"/>. Where that state is uncertain, any
+/// possible response is accepted.
+/// </summary>
 internal sealed class AnswerRules(StoreTable table, Findings findings)
 {
-    /// <summary>A range may not be answered from a revision that does not exist yet.</summary>
+    /// <summary>Checks that a range did not read a future revision.</summary>
     public bool CheckNotFuture(EtcdOperation by, EtcdRequest.Range range, long newest)
     {
         if (range.Revision <= newest) { return true; }
@@ -11,7 +14,7 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
         return false;
     }
 
-    /// <summary>The keys and versions of a range, its count and whether there is more.</summary>
+    /// <summary>Checks the keys, versions, count and <c>more</c> flag of a range response.</summary>
     public void CheckRange(EtcdOperation by, EtcdRequest.Range range, EtcdResponse.Range answer, long revision)
     {
         (long least, long most) = (0, 0);
@@ -50,7 +53,7 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
         }
     }
 
-    /// <summary>What a delete says that it deleted.</summary>
+    /// <summary>Checks the count and the previous versions in a delete response.</summary>
     public void CheckDelete(EtcdOperation by, EtcdRequest.Delete delete, EtcdResponse.Delete answer)
     {
         (long least, long most) = (0, 0);
@@ -70,7 +73,7 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
         }
     }
 
-    /// <summary>What a put says that was there before.</summary>
+    /// <summary>Checks the previous version in a put response.</summary>
     public void CheckPrevious(EtcdOperation by, int key, EtcdKv? prev)
     {
         if (prev is not null && prev.Key != table.Keys[key])
@@ -81,7 +84,9 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
         else if (table.IsThere(key)) { AccuseMissing(by, key, by.Revision - 1); }
     }
 
-    /// <summary>The list that a transaction took, and those within it, which are decided by the same state.</summary>
+    /// <summary>
+    /// Checks the branch that a transaction took. Nested transactions are evaluated against the same state.
+    /// </summary>
     public void CheckConditions(EtcdOperation by, EtcdRequest.Txn txn, EtcdResponse.Txn answer)
     {
         if (Holds(txn) is { } holds && holds != answer.Succeeded)
@@ -106,7 +111,7 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
         }
     }
 
-    /// <summary>True if all conditions hold now; null if nobody knows.</summary>
+    /// <summary>Evaluates a transaction's conditions. Returns null if the result is uncertain.</summary>
     public bool? Holds(EtcdRequest.Txn txn)
     {
         bool isKnown = true;
@@ -120,7 +125,7 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
         return isKnown ? true : null;
     }
 
-    /// <summary>Says that an unanswered transaction was seen to have run the wrong list.</summary>
+    /// <summary>Reports that the observed effects of an unanswered transaction belong to the wrong branch.</summary>
     public void AccuseBranch(EtcdOperation by, long revision, bool holds, EtcdOperation seenBy) => findings.Add(
         "wrong branch",
         $"A transaction without an answer was seen to have made revision {revision}. Its conditions {(holds ? "held" : "did not hold")} in the "
@@ -128,7 +133,8 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
         by,
         seenBy);
 
-    // Goes through the span's keys and the answer's side by side. With a limit, the keys after the last one are left to the caller.
+    // Walks the span's keys and the response's keys in parallel. With a limit, the caller handles the keys after the
+    // last returned one.
     private bool CheckKeys(EtcdOperation by, KeySpan span, EtcdKv[] kvs, long limit, long revision, out int rest, out int end)
     {
         (rest, end) = span.Among(table.Keys);

@@ -1,9 +1,11 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>A compaction that was answered holds for everything asked afterwards: what is below it is refused.</summary>
+/// <summary>
+/// Checks that, once a compaction is acknowledged, all later requests for revisions below it are rejected.
+/// </summary>
 internal static class CompactionRules
 {
-    /// <summary>Checks all compactions, and all reads of the past.</summary>
+    /// <summary>Checks all compactions and all historical reads.</summary>
     public static void Check(EtcdOperation[] operations, Findings findings)
     {
         EtcdOperation[] compactions = [.. operations.Where(o => o is { Request: EtcdRequest.Compact, Response: not null }).OrderBy(o => o.Returned)];

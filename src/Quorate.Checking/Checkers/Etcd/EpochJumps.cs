@@ -1,7 +1,8 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>
-/// Numbers the revisions of a history consecutively, although a recovery has made them jump to a time in microseconds.
+/// Renumbers the revisions of a history consecutively. A recovery makes revisions jump to a time in microseconds, which
+/// would otherwise look like missing revisions.
 /// </summary>
 /// <param name="jumps">The last revision before each jump and the first one after it, oldest first.</param>
 internal sealed class EpochJumps((long Last, long First)[] jumps)
@@ -11,7 +12,8 @@ internal sealed class EpochJumps((long Last, long First)[] jumps)
     private const int MaxNumberings = 256;
 
     /// <summary>
-    /// Returns the possible numberings. Unanswered writes may have made revisions before a jump that no answer shows.
+    /// Returns the possible numberings. There can be several, because unanswered writes may have created unobserved
+    /// revisions before a jump.
     /// </summary>
     public static IEnumerable<EtcdOperation[]> Numberings(EtcdOperation[] operations)
     {

@@ -3,7 +3,7 @@ namespace Quorate.Checking.Checkers.Etcd;
 /// <summary>Findings about etcd operations.</summary>
 internal static class EtcdFindings
 {
-    /// <summary>Notes that a rule is broken; an operation that is null is left out.</summary>
+    /// <summary>Records a violation. Null operations are skipped.</summary>
     public static void Add(this Findings findings, string rule, string sentence, params ReadOnlySpan<EtcdOperation?> operations)
     {
         var shown = new List<(HistoryOperation, string)>();

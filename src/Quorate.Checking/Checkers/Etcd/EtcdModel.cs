@@ -3,17 +3,18 @@ using Quorate.Checking.Checkers.Etcd;
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// A whole etcd store: puts, deletes, ranges, transactions, compactions and watches, checked in the order of the revisions
-/// that the store itself reported.
+/// The model of a whole etcd store. It checks puts, deletes, ranges, transactions, compactions and watches in the order
+/// of the revisions that the store reported.
 /// </summary>
 /// <remarks>
-/// <para>
-/// The store is empty and at revision 1 at the first line, and only the recorded clients change it; a lease may end, once. Keys
-/// are ordered by code unit, which is etcd's order of bytes below U+D800.
-/// </para>
-/// <para>Never accuses a history that etcd's promises allow. Accuses every other one if all writes in it were answered; what an unanswered
-/// write did is taken from any answer that shows it, and where none does, each answer that could be right is.</para>
-/// <para>Costs n log n and the keys that ranges cover. The members of each operation are in this folder's DESIGN.md.</para>
+/// The store starts empty at revision 1, and only the recorded clients change it. Each lease may expire once. Keys are
+/// ordered by UTF-16 code unit, which matches etcd's byte order below U+D800.
+///
+/// The model is sound: it never rejects a history that etcd's guarantees allow. It is complete if all writes were
+/// answered. The effect of an unanswered write is inferred from any response that shows it. If none does, every
+/// possible response is accepted.
+///
+/// The cost is O(n log n) plus the keys that ranges cover. DESIGN.md in this folder lists the fields of each operation.
 /// </remarks>
 internal sealed class EtcdModel : IModel
 {
@@ -49,7 +50,7 @@ internal sealed class EtcdModel : IModel
         CompactionRules.Check(operations, findings);
         int watches = 0;
 
-        // Without an order that explains every revision, a replay would only repeat in other words what is wrong.
+        // If the revision order is already invalid, a replay would only report the same defect again.
         if (findings.All.Count == 0)
         {
             var table = new StoreTable(keys);
@@ -71,7 +72,8 @@ internal sealed class EtcdModel : IModel
         };
     }
 
-    // Any unanswered write that is not pinned may have made any open missing revision by whose deadline it had been asked.
+    // An unanswered write without an assigned revision may have created any unassigned missing revision whose deadline
+    // is not before its request.
     private static void MarkOpen(StoreTable table, UnknownWrite[] unknown, RevisionOrder order, Sightings sightings)
     {
         long[] open = [.. order.Gaps.Where(g => sightings.MadeBy(g) is null)];

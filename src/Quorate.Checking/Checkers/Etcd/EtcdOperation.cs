@@ -1,31 +1,33 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>One operation of a history, read by the model.</summary>
-/// <param name="Source">The lines.</param>
-/// <param name="Request">What was asked.</param>
-/// <param name="Response">What was heard; null if it failed or nobody knows.</param>
+/// <summary>One operation of a history, parsed for the etcd model.</summary>
+/// <param name="Source">The raw operation.</param>
+/// <param name="Request">The request.</param>
+/// <param name="Response">The response, or null if the operation failed or its outcome is unknown.</param>
 internal sealed record EtcdOperation(HistoryOperation Source, EtcdRequest Request, EtcdResponse? Response)
 {
-    /// <summary>When it was asked.</summary>
+    /// <summary>The time of the request.</summary>
     public long Invoked => Source.Invoked;
 
-    /// <summary>When it was answered; <see cref="long.MaxValue"/> if it never was.</summary>
+    /// <summary>The time of the response, or <see cref="long.MaxValue"/> if the outcome is unknown.</summary>
     public long Returned => Source.Returned;
 
-    /// <summary>The revision that the answer names; 0 if there is none.</summary>
+    /// <summary>The revision in the response, or 0 if there is none.</summary>
     public long Revision => Response?.Revision ?? 0;
 
-    /// <summary>True if it made its revision.</summary>
+    /// <summary>True if the operation created its revision.</summary>
     public bool Wrote => Response is { Wrote: true };
 
-    /// <summary>True if nobody knows whether it changed something.</summary>
+    /// <summary>True if the operation may write and its outcome is unknown.</summary>
     public bool IsUnknownWrite => Source.IsUnknown && Request.MayWrite;
 
-    /// <summary>True if etcd promises that the answer is no older than anything answered before the question.</summary>
+    /// <summary>
+    /// True if etcd guarantees that the response reflects every operation that completed before the request.
+    /// </summary>
     public bool IsLinearizable => Request is not
         (EtcdRequest.Range { Serializable: true } or EtcdRequest.Watch or EtcdRequest.WatchNext or EtcdRequest.Txn { IsSerializable: true });
 
-    /// <summary>What was asked and heard.</summary>
+    /// <summary>Formats the request and the response.</summary>
     public override string ToString() =>
         $"{Request} -> {Response?.ToString() ?? (Source.Outcome == HistoryOutcome.Failed ? "failed" : "no answer")}";
 }

@@ -1,16 +1,16 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>Reads the members of etcd operations; <see cref="EtcdModel"/> lists them.</summary>
+/// <summary>Parses etcd operations from a history. DESIGN.md lists their fields.</summary>
 internal static class EtcdReader
 {
-    // A request that asks for one of these would be judged by rules that this model does not have.
+    // The model has no rules for these fields, and would misjudge a request that uses one.
     private static readonly string[] Unsupported =
     [
         "ignore_value", "ignore_lease", "sort_order", "sort_target", "fragment",
         "min_mod_revision", "max_mod_revision", "min_create_revision", "max_create_revision",
     ];
 
-    /// <exception cref="HistoryException">An operation or a member is unknown, missing or of a wrong type.</exception>
+    /// <exception cref="HistoryException">An operation or field is unknown, missing or of the wrong type.</exception>
     public static EtcdOperation[] Read(History history) => [.. history.Operations.Select(Read)];
 
     private static EtcdOperation Read(HistoryOperation source)

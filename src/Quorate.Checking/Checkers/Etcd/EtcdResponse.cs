@@ -1,13 +1,16 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>What a client heard from the store.</summary>
-/// <param name="Revision">The header's: the revision that was made, or the newest one when nothing was. 0 in a transaction's parts.</param>
+/// <summary>The store's response to a client.</summary>
+/// <param name="Revision">
+/// The header's revision: the one that the operation created, or else the current one. It may be 0 within a
+/// transaction.
+/// </param>
 internal abstract record EtcdResponse(long Revision)
 {
-    /// <summary>True if it says that something was changed.</summary>
+    /// <summary>True if the response reports a change.</summary>
     public virtual bool Wrote => false;
 
-    /// <summary>To a put.</summary>
+    /// <summary>The response to a put.</summary>
     public sealed record Put(long Revision, EtcdKv? Prev) : EtcdResponse(Revision)
     {
         public override bool Wrote => true;
@@ -15,7 +18,7 @@ internal abstract record EtcdResponse(long Revision)
         public override string ToString() => $"revision {Revision}";
     }
 
-    /// <summary>To a delete. <paramref name="Prevs"/> is null if not asked for.</summary>
+    /// <summary>The response to a delete. <paramref name="Prevs"/> is null unless requested.</summary>
     public sealed record Delete(long Revision, long Deleted, EtcdKv[]? Prevs) : EtcdResponse(Revision)
     {
         public override bool Wrote => Deleted > 0;
@@ -23,13 +26,16 @@ internal abstract record EtcdResponse(long Revision)
         public override string ToString() => $"deleted {Deleted}, revision {Revision}";
     }
 
-    /// <summary>To a range. <paramref name="Count"/> is -1 and <paramref name="More"/> null if the recorder left them out.</summary>
+    /// <summary>
+    /// The response to a range. <paramref name="Count"/> is -1 and <paramref name="More"/> is null if they were not
+    /// recorded.
+    /// </summary>
     public sealed record Range(long Revision, EtcdKv[] Kvs, long Count, bool? More) : EtcdResponse(Revision)
     {
         public override string ToString() => $"[{EtcdKv.Listed(Kvs)}] at revision {Revision}";
     }
 
-    /// <summary>To a transaction: an answer for each operation of the list that was taken.</summary>
+    /// <summary>The response to a transaction, with one part for each operation of the branch taken.</summary>
     public sealed record Txn(long Revision, bool Succeeded, EtcdResponse[] Parts) : EtcdResponse(Revision)
     {
         public override bool Wrote => Parts.Any(p => p.Wrote);
@@ -37,19 +43,21 @@ internal abstract record EtcdResponse(long Revision)
         public override string ToString() => $"{(Succeeded ? "then" : "else")}, revision {Revision}";
     }
 
-    /// <summary>To a compaction.</summary>
+    /// <summary>The response to a compaction.</summary>
     public sealed record Compact(long Revision) : EtcdResponse(Revision)
     {
         public override string ToString() => $"revision {Revision}";
     }
 
-    /// <summary>A watch was opened, at this revision if it is above 0.</summary>
+    /// <summary>Confirms a watch. The revision is 0 if it was not recorded.</summary>
     public sealed record Watch(long Revision) : EtcdResponse(Revision)
     {
         public override string ToString() => $"revision {Revision}";
     }
 
-    /// <summary>A watch was told of changes, or, without any, that all up to the revision have been told.</summary>
+    /// <summary>
+    /// A watch response: either events, or a progress notification that all events up to the revision were delivered.
+    /// </summary>
     public sealed record WatchNext(long Revision, EtcdEvent[] Events, bool IsProgress) : EtcdResponse(Revision)
     {
         public override string ToString() => IsProgress ? $"progress {Revision}" : string.Join(", ", Events.Take(5).Select(e => e.ToString()));
@@ -58,21 +66,21 @@ internal abstract record EtcdResponse(long Revision)
 
 /// <summary>A version of a key as a client saw it.</summary>
 /// <param name="Key">The key.</param>
-/// <param name="Value">The value; null if only keys were asked for.</param>
+/// <param name="Value">The value, or null for a keys-only request.</param>
 /// <param name="Create">Revision of the put that created the key.</param>
 /// <param name="Mod">Revision of the last put.</param>
-/// <param name="Version">Puts since creation.</param>
-/// <param name="Lease">The lease, 0 for none; -1 if the recorder left it out.</param>
+/// <param name="Version">The number of puts since the key was created.</param>
+/// <param name="Lease">The lease, 0 for none, or -1 if it was not recorded.</param>
 internal sealed record EtcdKv(string Key, string? Value, long Create, long Mod, long Version, long Lease)
 {
     public override string ToString() => $"{Key} = {Value ?? "?"} (create {Create}, mod {Mod}, version {Version})";
 
-    /// <summary>The first few of a list.</summary>
+    /// <summary>Formats the first five items of a list.</summary>
     public static string Listed(EtcdKv[] kvs) =>
         string.Join(", ", kvs.Take(5).Select(k => $"{k.Key} = {k.Value ?? "?"} (mod {k.Mod})")) + (kvs.Length > 5 ? $", ... ({kvs.Length})" : "");
 }
 
-/// <summary>A change as a watch told it; of a deletion only the key and <see cref="EtcdKv.Mod"/> count.</summary>
+/// <summary>A watch event. For a deletion, only the key and <see cref="EtcdKv.Mod"/> are meaningful.</summary>
 internal sealed record EtcdEvent(bool IsPut, EtcdKv Kv, EtcdKv? Prev)
 {
     public override string ToString() => IsPut ? $"put {Kv}" : $"delete {Kv.Key} (revision {Kv.Mod})";

@@ -1,9 +1,9 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>All keys that a history names, so that a range of keys is a range of indexes.</summary>
+/// <summary>Collects all keys of a history, so that a key range maps to a range of array indexes.</summary>
 internal static class HistoryKeys
 {
-    /// <summary>Sorted by code unit, each once.</summary>
+    /// <summary>Returns the distinct keys, sorted by code unit.</summary>
     public static string[] Of(EtcdOperation[] operations)
     {
         var keys = new HashSet<string>();

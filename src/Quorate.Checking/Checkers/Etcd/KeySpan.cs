@@ -1,16 +1,16 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>The keys that a request names: one key, or all from <paramref name="Key"/> up to but without <paramref name="End"/>.</summary>
-/// <param name="Key">The key, or the first of them.</param>
-/// <param name="End">Null for the one key; "\0" for all keys from the first one on.</param>
+/// <summary>A single key, or the range [<paramref name="Key"/>, <paramref name="End"/>).</summary>
+/// <param name="Key">The single key, or the start of the range.</param>
+/// <param name="End">Null for a single key. "\0" for a range without an upper bound.</param>
 internal readonly record struct KeySpan(string Key, string? End)
 {
     private const string Open = "\0";
 
-    /// <summary>True if this names one key, which need not exist.</summary>
+    /// <summary>True if the span is a single key.</summary>
     public bool IsSingle => End is null;
 
-    /// <summary>True if the key is among them.</summary>
+    /// <summary>True if the span includes the key.</summary>
     public bool Contains(string key) => End switch
     {
         null => key == Key,
@@ -18,7 +18,7 @@ internal readonly record struct KeySpan(string Key, string? End)
         _ => string.CompareOrdinal(key, Key) >= 0 && string.CompareOrdinal(key, End) < 0,
     };
 
-    /// <summary>The part of sorted keys that is among them.</summary>
+    /// <summary>Returns the index range [From, To) of the keys that are in the span.</summary>
     /// <param name="keys">Sorted by code unit, without duplicates.</param>
     public (int From, int To) Among(string[] keys)
     {

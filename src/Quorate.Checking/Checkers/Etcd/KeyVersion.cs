@@ -1,38 +1,38 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>A key from one revision on: a version of it, or its absence.</summary>
+/// <summary>The state of a key from one revision on: a version, or its absence.</summary>
 internal sealed class KeyVersion
 {
-    /// <summary>Since which revision.</summary>
+    /// <summary>The revision at which this state began.</summary>
     public required long Since { get; init; }
 
-    /// <summary>False if there is no such key from then on.</summary>
+    /// <summary>False if the key does not exist.</summary>
     public required bool IsPresent { get; init; }
 
-    /// <summary>Who made it; null at the start, and if nobody knows.</summary>
+    /// <summary>The operation that produced this state. Null for the initial state, or if it is unknown.</summary>
     public EtcdOperation? By { get; init; }
 
-    /// <summary>The value; null while nobody knows.</summary>
+    /// <summary>The value, or null if unknown.</summary>
     public string? Value { get; private set; }
 
-    /// <summary>The revision of creation; 0 while nobody knows, since an unanswered write may have come before.</summary>
+    /// <summary>The create revision, or 0 if unknown because an unanswered write may have come earlier.</summary>
     public long Create { get; private set; }
 
-    /// <summary>Puts since creation; 0 while nobody knows.</summary>
+    /// <summary>The number of puts since the key was created, or 0 if unknown.</summary>
     public long Version { get; private set; }
 
-    /// <summary>The lease; -1 while nobody knows.</summary>
+    /// <summary>The lease, or -1 if unknown.</summary>
     public long Lease { get; private set; }
 
-    /// <summary>The key is not there.</summary>
+    /// <summary>Creates the state of an absent key.</summary>
     public static KeyVersion Absent(long since, EtcdOperation? by) => new() { Since = since, IsPresent = false, By = by };
 
-    /// <summary>A put at a revision.</summary>
+    /// <summary>Creates the state after a put.</summary>
     /// <param name="since">The revision.</param>
     /// <param name="value">The value, if it is known.</param>
     /// <param name="lease">The lease, or -1.</param>
-    /// <param name="before">What the key was before; null if nobody knows.</param>
-    /// <param name="by">Who put it, if that is known.</param>
+    /// <param name="before">The key's previous state, or null if unknown.</param>
+    /// <param name="by">The operation, if it is known.</param>
     public static KeyVersion Put(long since, string? value, long lease, KeyVersion? before, EtcdOperation? by) => new()
     {
         Since = since,
@@ -44,8 +44,10 @@ internal sealed class KeyVersion
         Version = before is null ? 0 : !before.IsPresent ? 1 : before.Version == 0 ? 0 : before.Version + 1,
     };
 
-    /// <summary>Compares with what somebody saw of this version, and learns from it what was not known.</summary>
-    /// <returns>What differs, in words; null if nothing.</returns>
+    /// <summary>
+    /// Compares an observed version with this one. If they agree, it fills in the unknown fields from the observation.
+    /// </summary>
+    /// <returns>A description of the difference, or null if there is none.</returns>
     public string? Differs(EtcdKv seen)
     {
         if (seen.Value is not null && Value is not null && seen.Value != Value) { return $"the value {seen.Value} instead of {Value}"; }

@@ -1,13 +1,14 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>
-/// The order of revisions: every change has one of its own, none is skipped unless an unanswered change may have taken it, and
-/// the numbers agree with the clock.
+/// Checks the order of revisions. Each write has its own revision, a revision is missing only if an unanswered write
+/// may have created it, and revisions agree with real time.
 /// </summary>
 /// <remarks>
-/// A revision that somebody was told of existed when he was told. So each revision has a deadline: the first answer that names it or
-/// a greater one. An unanswered write can have made a missing revision exactly if it was asked by that deadline; deadlines do
-/// not fall as revisions rise, so counting both in order decides whether each missing revision can have a write of its own.
+/// A revision existed by the time a client observed it. Its deadline is therefore the time of the first response with
+/// that revision or a higher one. An unanswered write can have created a missing revision only if it was sent by that
+/// deadline. Deadlines never decrease as revisions increase, so counting both in order decides whether each missing
+/// revision can have its own write.
 /// </remarks>
 internal sealed class RevisionOrder
 {
@@ -18,8 +19,8 @@ internal sealed class RevisionOrder
     private readonly EtcdOperation[] _byRevision;
     private readonly EtcdOperation[] _firstToTell;
 
-    /// <param name="operations">All of the history.</param>
-    /// <param name="findings">Where to say what is wrong.</param>
+    /// <param name="operations">All operations of the history.</param>
+    /// <param name="findings">Receives the violations.</param>
     public RevisionOrder(EtcdOperation[] operations, Findings findings)
     {
         _findings = findings;
@@ -38,17 +39,20 @@ internal sealed class RevisionOrder
         }
     }
 
-    /// <summary>The changes whose revision is known, in its order.</summary>
+    /// <summary>The writes with a known revision, sorted by revision.</summary>
     public EtcdOperation[] Writes { get; }
 
     /// <summary>The missing revisions, in order.</summary>
     public List<long> Gaps { get; } = [];
 
-    /// <summary>When somebody first heard of a revision, or of a greater one; <see cref="long.MaxValue"/> if nobody did.</summary>
+    /// <summary>
+    /// Returns the time at which a client first observed this revision or a higher one, or <see cref="long.MaxValue"/>
+    /// if none did.
+    /// </summary>
     public long Deadline(long revision) => FirstToTell(revision)?.Returned ?? long.MaxValue;
 
-    /// <summary>Checks, and finds the gaps.</summary>
-    /// <param name="unanswered">When each change of unknown outcome was asked for.</param>
+    /// <summary>Runs the checks and fills <see cref="Gaps"/>.</summary>
+    /// <param name="unanswered">The request times of the writes with an unknown outcome.</param>
     public void Check(IEnumerable<long> unanswered)
     {
         CheckUnique();
@@ -104,7 +108,8 @@ internal sealed class RevisionOrder
         }
     }
 
-    // An answer names at least the newest revision that anyone had heard of before the question; a change names a greater one.
+    // A response must have at least the highest revision that any client observed before the request. A write must have
+    // a higher one.
     private void CheckClock()
     {
         EtcdOperation[] byAnswer = [.. _byRevision.OrderBy(o => o.Returned)];

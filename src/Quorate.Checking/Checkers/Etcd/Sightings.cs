@@ -1,20 +1,21 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>What a missing revision did to a key, as an answer showed it.</summary>
-/// <param name="Kv">The version; null if the key was deleted.</param>
-/// <param name="By">The answer.</param>
-/// <param name="IsBoth">True if the revision was seen both to set and to delete the key; which came last is not known.</param>
+/// <summary>An observed effect of a missing revision on one key.</summary>
+/// <param name="Kv">The version, or null if the key was deleted.</param>
+/// <param name="By">The operation that observed it.</param>
+/// <param name="IsBoth">True if the revision both set and deleted the key, in an unknown order.</param>
 internal sealed record Sighting(EtcdKv? Kv, EtcdOperation By, bool IsBoth = false);
 
 /// <summary>
-/// What the missing revisions did, from every version and event that anyone saw, and which unanswered write made each.
+/// Infers the effects of the missing revisions from all observed versions and events, and assigns those revisions to
+/// unanswered writes.
 /// </summary>
 internal sealed class Sightings
 {
     private readonly Dictionary<long, SortedDictionary<string, Sighting>> _byRevision = [];
     private readonly Dictionary<long, UnknownWrite> _pinned = [];
 
-    /// <param name="operations">All of the history.</param>
+    /// <param name="operations">All operations of the history.</param>
     /// <param name="gaps">The missing revisions.</param>
     public Sightings(EtcdOperation[] operations, List<long> gaps)
     {
@@ -29,10 +30,12 @@ internal sealed class Sightings
     /// <summary>The keys that a missing revision is known to have changed, in order.</summary>
     public IReadOnlyDictionary<string, Sighting> At(long gap) => _byRevision[gap];
 
-    /// <summary>The only write that can have made the missing revision; null if there are several.</summary>
+    /// <summary>Returns the write assigned to a missing revision, or null if none could be identified.</summary>
     public UnknownWrite? MadeBy(long gap) => _pinned.GetValueOrDefault(gap);
 
-    /// <summary>Finds the write that made each revision of which something was seen, as far as only one can have.</summary>
+    /// <summary>
+    /// Assigns each missing revision with observed effects to a write, if exactly one write can have created it.
+    /// </summary>
     public void Pin(UnknownWrite[] unknown, RevisionOrder order, Findings findings)
     {
         var candidates = new SortedDictionary<long, List<UnknownWrite>>();
@@ -122,7 +125,7 @@ internal sealed class Sightings
     {
         if (_byRevision.TryGetValue(kv.Mod, out SortedDictionary<string, Sighting>? seen)) { Note(seen, kv, by); }
 
-        // The version that created the key was nowhere shown perhaps, but it must have been there.
+        // The version that created the key must have existed, even if no client observed it.
         if (kv.Create != kv.Mod && _byRevision.TryGetValue(kv.Create, out SortedDictionary<string, Sighting>? created))
         {
             Note(created, new EtcdKv(kv.Key, null, kv.Create, kv.Create, Version: 1, Lease: -1), by);

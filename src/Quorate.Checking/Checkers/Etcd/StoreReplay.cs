@@ -1,6 +1,8 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>Runs all changes again in the order of their revisions, and compares every answer with the store at its revision.</summary>
+/// <summary>
+/// Replays all writes in revision order, and checks every response against the store at its revision.
+/// </summary>
 internal sealed class StoreReplay
 {
     private readonly RevisionOrder _order;
@@ -9,10 +11,10 @@ internal sealed class StoreReplay
     private readonly AnswerRules _rules;
     private readonly PriorityQueue<(EtcdOperation By, EtcdRequest Request, EtcdResponse Response), (long, long)> _reads = new();
 
-    /// <param name="order">The changes and the missing revisions; unique, and all explained.</param>
-    /// <param name="sightings">What is known of the missing ones.</param>
+    /// <param name="order">The writes and the missing revisions, already validated.</param>
+    /// <param name="sightings">The observed effects of the missing revisions.</param>
     /// <param name="table">The empty store.</param>
-    /// <param name="findings">Where to say what is wrong.</param>
+    /// <param name="findings">Receives the violations.</param>
     public StoreReplay(RevisionOrder order, Sightings sightings, StoreTable table, Findings findings)
     {
         _order = order;
@@ -21,7 +23,7 @@ internal sealed class StoreReplay
         _rules = new AnswerRules(table, findings);
     }
 
-    /// <summary>Replays; the table is at the last revision then.</summary>
+    /// <summary>Runs the replay, which leaves the table at the last revision.</summary>
     public void Run(EtcdOperation[] operations)
     {
         foreach (EtcdOperation operation in operations)
@@ -48,11 +50,11 @@ internal sealed class StoreReplay
             _reads.Enqueue((operation, operation.Request, response), (operation.Revision, operation.Invoked));
         }
 
-        // A transaction cannot read, as the past, the revision that it makes.
+        // A historical read in a transaction cannot see the revision that the transaction creates.
         EnqueuePast(operation, operation.Request, response, operation.Wrote ? operation.Revision - 1 : operation.Revision);
     }
 
-    // What is read of the past is compared there, wherever it was asked.
+    // A historical read is checked at the revision that it requested.
     private void EnqueuePast(EtcdOperation by, EtcdRequest request, EtcdResponse response, long newest)
     {
         if (request is EtcdRequest.Range { Revision: > 0 } past)
@@ -112,7 +114,7 @@ internal sealed class StoreReplay
         }
     }
 
-    // A missing revision: what it did, as far as that can be known.
+    // Applies the effects of a missing revision, as far as they are known.
     private void Pass(long gap)
     {
         CheckReadsBefore(gap);

@@ -1,15 +1,15 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>A change of one key, as a watch must tell it.</summary>
+/// <summary>A change of one key, which a watch must deliver.</summary>
 /// <param name="Revision">Its revision.</param>
 /// <param name="Key">The key.</param>
-/// <param name="IsPut">False: a deletion.</param>
+/// <param name="IsPut">True for a put, false for a deletion.</param>
 /// <param name="IsCertain">False if it may not have happened.</param>
-/// <param name="After">The key since.</param>
-/// <param name="Before">The key at the revision before; null if nobody knows.</param>
+/// <param name="After">The key's state after the change.</param>
+/// <param name="Before">The key's state at the previous revision, or null if unknown.</param>
 internal sealed record Change(long Revision, string Key, bool IsPut, bool IsCertain, KeyVersion After, KeyVersion? Before);
 
-/// <summary>The store at one revision, moved on through the revisions, with what cannot be known marked as such.</summary>
+/// <summary>The store's state during a replay. It marks the keys whose state is uncertain.</summary>
 internal sealed class StoreTable
 {
     private readonly KeyVersion[] _versions;
@@ -37,7 +37,10 @@ internal sealed class StoreTable
     /// <summary>All changes so far, in order of revision.</summary>
     public IReadOnlyList<Change> Changes => _changes;
 
-    /// <summary>Says from which missing revision on an unanswered write may have set (or deleted) a key.</summary>
+    /// <summary>
+    /// Records that an unanswered write may have set or deleted the keys, at any missing revision from
+    /// <paramref name="fromGap"/> on.
+    /// </summary>
     public void MayChange(KeySpan span, long fromGap, bool isPut)
     {
         long[] from = isPut ? _putGapsFrom : _deleteGapsFrom;
@@ -45,7 +48,7 @@ internal sealed class StoreTable
         for (int key = first; key < end; key++) { from[key] = Math.Min(from[key], fromGap); }
     }
 
-    /// <summary>The newest version that is certain.</summary>
+    /// <summary>The key's newest certain version.</summary>
     public KeyVersion this[int key] => _versions[key];
 
     /// <summary>True if the key may have been set since its newest certain version.</summary>
@@ -54,16 +57,16 @@ internal sealed class StoreTable
     /// <summary>True if the key may have been deleted since its newest certain version.</summary>
     public bool MayBeDeleted(int key) => IsOpen(key, _deleteGapsFrom) || _mayBeDeletedAt[key] > _versions[key].Since;
 
-    /// <summary>True if this revision, or a later one, may have set the key or not, and what it saw of it does not tell.</summary>
+    /// <summary>True if this revision or a later one may have set the key without that being observed.</summary>
     public bool WasUnsureSince(int key, long revision) => _mayBePutAt[key] >= revision;
 
-    /// <summary>What the key certainly is; null if nobody knows.</summary>
+    /// <summary>Returns the key's state, or null if it is uncertain.</summary>
     public KeyVersion? Certain(int key) => MayBePut(key) || MayBeDeleted(key) ? null : _versions[key];
 
-    /// <summary>True if there is such a key for certain.</summary>
+    /// <summary>True if the key certainly exists.</summary>
     public bool IsThere(int key) => _versions[key].IsPresent && !MayBeDeleted(key);
 
-    /// <summary>True if there may be such a key.</summary>
+    /// <summary>True if the key may exist.</summary>
     public bool MayBeThere(int key) => _versions[key].IsPresent || MayBePut(key);
 
     /// <summary>Sets a key.</summary>
@@ -75,7 +78,7 @@ internal sealed class StoreTable
         _versions[key] = after;
     }
 
-    /// <summary>Makes sure that a key is not there.</summary>
+    /// <summary>Deletes a key if it may exist.</summary>
     public void Delete(int key, long revision, EtcdOperation? by)
     {
         if (!MayBeThere(key)) { return; }
@@ -85,7 +88,7 @@ internal sealed class StoreTable
         _versions[key] = after;
     }
 
-    /// <summary>Says that a revision may have changed a key, or not.</summary>
+    /// <summary>Records that a revision may have changed a key.</summary>
     public void MarkUnsure(int key, long revision, bool mayBePut, bool mayBeDeleted)
     {
         if (mayBePut)
@@ -101,12 +104,12 @@ internal sealed class StoreTable
         }
     }
 
-    /// <summary>Passes a missing revision whose maker nobody knows.</summary>
+    /// <summary>Advances past a missing revision that is not assigned to any write.</summary>
     public void PassOpenGap(long revision) => _lastOpenGap = revision;
 
     private bool IsOpen(int key, long[] gapsFrom) => _lastOpenGap > _versions[key].Since && _lastOpenGap >= gapsFrom[key];
 
-    // A second change of the key within one transaction: a watch still tells what was before the transaction.
+    // If a transaction changes a key twice, a watch still reports the state before the transaction as the previous one.
     private KeyVersion? BeforeRevision(int key, long revision, KeyVersion? before) =>
         _versions[key].Since == revision ? _changes.FindLast(c => c.Revision == revision && c.Key == Keys[key])?.Before : before;
 

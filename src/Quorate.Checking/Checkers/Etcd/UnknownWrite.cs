@@ -1,25 +1,25 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>A change that may have happened, at most once: a write without an answer, or the end of a lease.</summary>
-/// <param name="invoked">Since when it may have.</param>
+/// <summary>A change that happened at most once: an unanswered write, or the expiry of a lease.</summary>
+/// <param name="invoked">The earliest time at which it can have happened.</param>
 internal abstract class UnknownWrite(long invoked)
 {
-    /// <summary>Since when it may have happened.</summary>
+    /// <summary>The earliest time at which it can have happened.</summary>
     public long Invoked { get; } = invoked;
 
-    /// <summary>The one revision that it can only have made, as somebody saw; 0 if nothing tells.</summary>
+    /// <summary>The revision that observations have assigned to it, or 0.</summary>
     public long Revision { get; set; }
 
-    /// <summary>True if it may set the key, to the value unless that is null.</summary>
+    /// <summary>True if it may set the key to the value. A null value matches any value.</summary>
     public abstract bool MayPut(string key, string? value);
 
     /// <summary>True if it may delete the key.</summary>
     public abstract bool MayDelete(string key);
 
-    /// <summary>Everything that it may set.</summary>
+    /// <summary>The keys and values that it may set.</summary>
     public abstract IEnumerable<(string Key, string Value)> Puts();
 
-    /// <summary>Everything that it may delete.</summary>
+    /// <summary>The keys that it may delete.</summary>
     public abstract IEnumerable<KeySpan> Deletes();
 
     /// <summary>A put, delete or transaction that was not answered.</summary>
@@ -37,7 +37,10 @@ internal abstract class UnknownWrite(long invoked)
         public override IEnumerable<KeySpan> Deletes() => Effects.Deletes(Operation.Request);
     }
 
-    /// <summary>The end of a lease, which deletes at one revision all keys that hang on it. A lease id ends once in a history.</summary>
+    /// <summary>
+    /// The expiry of a lease, which deletes all attached keys in one revision. A lease id expires at most once in a
+    /// history.
+    /// </summary>
     public sealed class LeaseEnd(long lease, long invoked) : UnknownWrite(invoked)
     {
         private readonly HashSet<string> _keys = [];
@@ -45,7 +48,7 @@ internal abstract class UnknownWrite(long invoked)
         /// <summary>The lease.</summary>
         public long Lease { get; } = lease;
 
-        /// <summary>Notes that the key may hang on it.</summary>
+        /// <summary>Records that the key may be attached to the lease.</summary>
         public void Attach(string key) => _keys.Add(key);
 
         public override bool MayPut(string key, string? value) => false;
@@ -58,10 +61,10 @@ internal abstract class UnknownWrite(long invoked)
     }
 }
 
-/// <summary>What a request could change, whichever way its conditions turn out.</summary>
+/// <summary>The possible effects of a request, across all branches of its transactions.</summary>
 internal static class Effects
 {
-    /// <summary>The puts in it, in order.</summary>
+    /// <summary>All puts in the request, in order.</summary>
     public static IEnumerable<EtcdRequest.Put> AllPuts(EtcdRequest request) => request switch
     {
         EtcdRequest.Put put => [put],
@@ -69,10 +72,10 @@ internal static class Effects
         _ => [],
     };
 
-    /// <summary>What it could set.</summary>
+    /// <summary>The keys and values that the request could set.</summary>
     public static IEnumerable<(string Key, string Value)> Puts(EtcdRequest request) => AllPuts(request).Select(p => (p.Key, p.Value));
 
-    /// <summary>What it could delete.</summary>
+    /// <summary>The keys that the request could delete.</summary>
     public static IEnumerable<KeySpan> Deletes(EtcdRequest request) => request switch
     {
         EtcdRequest.Delete delete => [delete.Span],

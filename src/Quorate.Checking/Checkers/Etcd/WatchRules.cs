@@ -1,10 +1,12 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>Compares what each watch told with the changes that the replay found. etcd's promises, and two of its details.</summary>
+/// <summary>Checks each watch's events against the changes that the replay found.</summary>
 /// <remarks>
-/// Filter: only keys and kinds that were asked for. Ordered: by revision. Unique: nothing twice. Atomic: a revision within one
-/// response. Resumable: the first is the first since the start. Reliable: none is left out between two that were told. Bookmarkable: a
-/// progress notice comes after everything up to its revision. isCreate and prevKV: what an event says of its key, before and after.
+/// The rules are etcd's watch guarantees, plus two checks of event contents. Filter: only the requested keys and event
+/// types. Ordered: revisions increase. Unique: no event repeats. Atomic: one response holds all events of a revision.
+/// Resumable: the first event is the first change since the start revision. Reliable: no event is skipped.
+/// Bookmarkable: a progress notification follows all events up to its revision. isCreate and prevKV: an event describes
+/// its key correctly, after and before the change.
 /// </remarks>
 internal sealed class WatchRules
 {
@@ -13,9 +15,9 @@ internal sealed class WatchRules
     private readonly long _compacted;
     private readonly Findings _findings;
 
-    /// <param name="table">After the replay.</param>
+    /// <param name="table">The table after the replay.</param>
     /// <param name="compacted">The greatest revision that may have been compacted; 0 if none.</param>
-    /// <param name="findings">Where to say what is wrong.</param>
+    /// <param name="findings">Receives the violations.</param>
     public WatchRules(StoreTable table, long compacted, Findings findings)
     {
         _changes = table.Changes;
@@ -25,7 +27,7 @@ internal sealed class WatchRules
     }
 
     /// <summary>Checks all watches.</summary>
-    /// <returns>How many there were.</returns>
+    /// <returns>The number of watches.</returns>
     /// <exception cref="HistoryException">A process waits for a watch that it did not open.</exception>
     public int Check(EtcdOperation[] operations)
     {
@@ -60,17 +62,18 @@ internal sealed class WatchRules
         return count;
     }
 
-    // changes: those that the watch should tell, in order of revision.
+    // `changes` are the changes that the watch must deliver, in revision order.
     private sealed class OneWatch(EtcdOperation opened, EtcdRequest.Watch request, Change[] changes, long compacted, Findings findings)
     {
         private readonly List<(EtcdOperation By, long Notice, EtcdEvent[] Events)> _told = [];
         private int _next;
         private long _last;
 
-        // 0 while nobody knows where the watch began: it asked for "from now", and the recorder did not hear when that was.
+        // The first revision to deliver. It is 0 while unknown: the watch starts at the current revision, which was not
+        // recorded.
         private long _from = request.Start > 0 ? request.Start : opened.Revision > 0 ? opened.Revision + 1 : 0;
 
-        /// <summary>Notes a response: a notice, or events in one part per revision.</summary>
+        /// <summary>Records a response: a progress notification, or events grouped by revision.</summary>
         public void Take(EtcdOperation operation, EtcdResponse.WatchNext response)
         {
             if (response.IsProgress) { _told.Add((operation, response.Revision, [])); }
@@ -84,7 +87,10 @@ internal sealed class WatchRules
             }
         }
 
-        /// <summary>First what the responses show by themselves, then what they should have told: what is out of order would seem to be missing.</summary>
+        /// <summary>
+        /// Checks the stream's own consistency first, and then its completeness. Otherwise a reordered event would be
+        /// reported as missing.
+        /// </summary>
         public void Check()
         {
             if (!CheckStream()) { return; }
@@ -174,7 +180,7 @@ internal sealed class WatchRules
             return Compare(by, revision, events);
         }
 
-        // All changes below a revision should have been told by now.
+        // Advances to a revision. All earlier changes must have been delivered by now.
         private bool Skip(long revision, string rule, string what, EtcdOperation operation)
         {
             for (; _next < changes.Length && changes[_next].Revision < revision; _next++)

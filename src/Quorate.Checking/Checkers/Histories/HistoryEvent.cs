@@ -4,29 +4,31 @@ using System.Text.Json.Nodes;
 
 namespace Quorate.Checking.Checkers;
 
-/// <summary>What a line of a history tells.</summary>
+/// <summary>The type of a history event, as in Jepsen.</summary>
 public enum HistoryEventType
 {
-    /// <summary>A client asks.</summary>
+    /// <summary>A client sends a request.</summary>
     Invoke,
 
-    /// <summary>The answer: it happened.</summary>
+    /// <summary>The operation took effect.</summary>
     Ok,
 
-    /// <summary>The answer: it certainly did not happen, and never will.</summary>
+    /// <summary>The operation did not take effect, and never will.</summary>
     Fail,
 
-    /// <summary>No answer that tells: it may have happened, or may happen yet. Of a fault: it began or ended.</summary>
+    /// <summary>
+    /// The outcome is unknown: the operation may have taken effect, or still may. For a fault, its start or end.
+    /// </summary>
     Info,
 }
 
-/// <summary>One line of a history: what a client asked or heard, or a fault, and when. It never changes.</summary>
+/// <summary>One line of a history: a timestamped request, response or fault. Immutable.</summary>
 public sealed class HistoryEvent
 {
-    /// <summary>The word that stands for the process of a fault.</summary>
+    /// <summary>The process name that marks a fault.</summary>
     public const string FaultProcess = "nemesis";
 
-    /// <summary>Greatest time: 2^53 - 1 microseconds, which every JSON reader can hold exactly.</summary>
+    /// <summary>The maximum time: 2^53 - 1 microseconds, which every JSON reader represents exactly.</summary>
     public const long MaxTime = (1L << 53) - 1;
 
     private HistoryEvent(JsonElement json) => Json = json;
@@ -34,42 +36,45 @@ public sealed class HistoryEvent
     /// <summary>The client, 0 or more; -1 if this is a fault.</summary>
     public int Process { get; private init; }
 
-    /// <summary>What kind of line.</summary>
+    /// <summary>The type of the event.</summary>
     public HistoryEventType Type { get; private init; }
 
-    /// <summary>The operation's name, as its model spells it: <c>read</c>, <c>txn</c>; of a fault: <c>partition</c>.</summary>
+    /// <summary>
+    /// The operation's name in its model, such as <c>read</c> or <c>txn</c>, or a fault's name, such as
+    /// <c>partition</c>.
+    /// </summary>
     public required string Function { get; init; }
 
-    /// <summary>The object asked for, if the operation has one; a number is taken as its text.</summary>
+    /// <summary>The target object, if any. A numeric key is converted to text.</summary>
     public string? Key { get; private init; }
 
-    /// <summary>Argument or result; its kind is Undefined if the line has no "value".</summary>
+    /// <summary>The argument or result. Undefined if the line has no "value".</summary>
     public JsonElement Value { get; private init; }
 
-    /// <summary>False if the operation was carried out and its compare did not hold.</summary>
+    /// <summary>False if the operation ran and its comparison failed.</summary>
     public bool Applied { get; private init; }
 
     /// <summary>Microseconds on the history's one clock.</summary>
     public long Time { get; private init; }
 
-    /// <summary>Line in the file, from 1; 0 if it was made in memory.</summary>
+    /// <summary>The line number in the file, from 1, or 0 for an event created in memory.</summary>
     public int Line { get; private init; }
 
-    /// <summary>The whole line, for members that only some models know.</summary>
+    /// <summary>The whole line, for model-specific fields.</summary>
     public JsonElement Json { get; }
 
-    /// <summary>True if this tells of a fault, not of a client.</summary>
+    /// <summary>True if the event describes a fault.</summary>
     public bool IsFault => Process < 0;
 
-    /// <summary>Makes an event in memory, as if it had been read from a file.</summary>
+    /// <summary>Creates an event in memory, as if it had been read from a file.</summary>
     /// <param name="process">The client, or -1 for a fault.</param>
-    /// <param name="type">What kind of line.</param>
+    /// <param name="type">The type of the event.</param>
     /// <param name="function">The operation's name.</param>
     /// <param name="time">Microseconds, at most <see cref="MaxTime"/>.</param>
-    /// <param name="key">The object asked for, if any.</param>
+    /// <param name="key">The target object, if any.</param>
     /// <param name="value">Argument or result, if any.</param>
-    /// <param name="applied">False if a compare did not hold.</param>
-    /// <param name="more">Further members, which the model knows.</param>
+    /// <param name="applied">False if a comparison failed.</param>
+    /// <param name="more">Model-specific fields.</param>
     public static HistoryEvent Create(
         int process,
         HistoryEventType type,
@@ -108,10 +113,10 @@ public sealed class HistoryEvent
         return Of(JsonElement.Parse(line.WrittenSpan), 0);
     }
 
-    /// <summary>Reads the members that all events have.</summary>
+    /// <summary>Parses the fields that all events have.</summary>
     /// <param name="json">The line; must be an object.</param>
-    /// <param name="line">Its number, for messages.</param>
-    /// <exception cref="HistoryException">A member is missing, of a wrong type or out of range.</exception>
+    /// <param name="line">The line number, for error messages.</param>
+    /// <exception cref="HistoryException">A field is missing, of the wrong type or out of range.</exception>
     public static HistoryEvent Of(JsonElement json, int line)
     {
         string function = Member(json, "f") is { ValueKind: JsonValueKind.String } f && f.GetString() is { Length: > 0 } name
@@ -155,7 +160,7 @@ public sealed class HistoryEvent
         };
     }
 
-    /// <summary>A member that only some models know; its kind is Undefined if the line does not have it.</summary>
+    /// <summary>Returns a model-specific field, which is Undefined if the line lacks it.</summary>
     public JsonElement Member(string name) => Member(Json, name);
 
     /// <inheritdoc/>

@@ -1,10 +1,10 @@
 namespace Quorate.Checking.Checkers;
 
-/// <summary>A file is not a history, or not one of the model's. It says nothing about the system that was observed.</summary>
+/// <summary>The input is not a valid history for the model. This says nothing about the system under test.</summary>
 public sealed class HistoryException : Exception
 {
     /// <summary>Creates the exception.</summary>
-    /// <param name="line">Line at fault, from 1; 0 if it is not one line.</param>
+    /// <param name="line">The invalid line, from 1, or 0 if no single line is at fault.</param>
     /// <param name="problem">What is wrong, the rule, and what to do.</param>
     /// <param name="inner">The cause, if any.</param>
     public HistoryException(int line, string problem, Exception? inner = null)
@@ -14,9 +14,9 @@ public sealed class HistoryException : Exception
         Problem = problem;
     }
 
-    /// <summary>Line at fault, from 1; 0 if it is not one line.</summary>
+    /// <summary>The invalid line, from 1, or 0 if no single line is at fault.</summary>
     public int Line { get; }
 
-    /// <summary>What is wrong, the rule, and what to do; without the line.</summary>
+    /// <summary>The message without the line number.</summary>
     public string Problem { get; }
 }

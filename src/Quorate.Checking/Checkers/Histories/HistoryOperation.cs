@@ -3,35 +3,37 @@ namespace Quorate.Checking.Checkers;
 /// <summary>How an operation ended, as far as its client can know.</summary>
 public enum HistoryOutcome
 {
-    /// <summary>It was answered: it happened between asking and answer.</summary>
+    /// <summary>The operation took effect between its request and its response.</summary>
     Ok,
 
-    /// <summary>It was refused, and had and will have no effect.</summary>
+    /// <summary>The operation was rejected, and never takes effect.</summary>
     Failed,
 
-    /// <summary>No answer tells: it may have happened since it was asked, may happen yet, or never.</summary>
+    /// <summary>The operation may take effect at any time after its request, or never.</summary>
     Unknown,
 }
 
-/// <summary>One operation of a client: the line that asked and the line that answered.</summary>
+/// <summary>One operation of a client: its request and its completion.</summary>
 public sealed class HistoryOperation
 {
-    /// <summary>Creates an operation that waits for its answer.</summary>
-    /// <param name="index">Its place among the history's operations, in the order of asking in the file.</param>
-    /// <param name="invoke">The line that asked.</param>
+    /// <summary>Creates an operation that has not completed.</summary>
+    /// <param name="index">Its position among the history's operations, in the file order of their requests.</param>
+    /// <param name="invoke">The request event.</param>
     public HistoryOperation(int index, HistoryEvent invoke)
     {
         Index = index;
         Invoke = invoke;
     }
 
-    /// <summary>Its place among the history's operations.</summary>
+    /// <summary>Its position among the history's operations.</summary>
     public int Index { get; }
 
-    /// <summary>The line that asked.</summary>
+    /// <summary>The request event.</summary>
     public HistoryEvent Invoke { get; }
 
-    /// <summary>The line that answered; null if there is none, which is the same as <see cref="HistoryEventType.Info"/>.</summary>
+    /// <summary>
+    /// The completion event. Null if there is none, which means the same as <see cref="HistoryEventType.Info"/>.
+    /// </summary>
     public HistoryEvent? Completion { get; internal set; }
 
     /// <summary>How it ended.</summary>
@@ -42,7 +44,7 @@ public sealed class HistoryOperation
         _ => HistoryOutcome.Unknown,
     };
 
-    /// <summary>True if nobody knows whether it happened.</summary>
+    /// <summary>True if the outcome is unknown.</summary>
     public bool IsUnknown => Outcome == HistoryOutcome.Unknown;
 
     /// <summary>The client.</summary>
@@ -51,12 +53,12 @@ public sealed class HistoryOperation
     /// <summary>The operation's name.</summary>
     public string Function => Invoke.Function;
 
-    /// <summary>The object asked for, if any.</summary>
+    /// <summary>The target object, if any.</summary>
     public string? Key => Invoke.Key;
 
-    /// <summary>When it was asked, in microseconds.</summary>
+    /// <summary>The time of the request, in microseconds.</summary>
     public long Invoked => Invoke.Time;
 
-    /// <summary>When its answer came; <see cref="long.MaxValue"/> if nobody knows whether it happened.</summary>
+    /// <summary>The time of the response, or <see cref="long.MaxValue"/> if the outcome is unknown.</summary>
     public long Returned => IsUnknown ? long.MaxValue : Completion!.Time;
 }

@@ -4,13 +4,18 @@ using System.Text.Unicode;
 
 namespace Quorate.Checking.Checkers;
 
-/// <summary>Reads a history: one JSON object a line, as DESIGN.md describes. Nothing is skipped and nothing is guessed.</summary>
+/// <summary>
+/// Reads a history with one JSON object per line, as DESIGN.md describes. Any malformed line is an error.
+/// </summary>
 public static class HistoryReader
 {
-    /// <summary>Most bytes of a line: 16 MiB, far above any real operation; without a bound, a file without line ends fills the memory.</summary>
+    /// <summary>
+    /// The maximum length of a line: 16 MiB, far above any real operation. Without it, a file without line breaks would
+    /// exhaust memory.
+    /// </summary>
     public const int MaxLineBytes = 16 * 1024 * 1024;
 
-    /// <summary>Most lines of a file: 50 million, about what fits into 32 GiB of memory.</summary>
+    /// <summary>The maximum number of lines: 50 million, which is about what fits in 32 GiB of memory.</summary>
     public const int MaxLines = 50_000_000;
 
     /// <summary>The version of the format that this reads and writes.</summary>
@@ -19,7 +24,9 @@ public static class HistoryReader
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
 
     /// <summary>Reads to the end of the stream.</summary>
-    /// <exception cref="HistoryException">A line is not of the format; the message names it, the rule, and what to do.</exception>
+    /// <exception cref="HistoryException">
+    /// A line is malformed. The message names the line, the rule and the fix.
+    /// </exception>
     public static History Read(Stream stream)
     {
         var history = new History();
@@ -58,7 +65,8 @@ public static class HistoryReader
             : throw new HistoryException(number, $"a line must be a JSON object, and this is {Shown(line.Span)}.");
     }
 
-    // The parser accepts texts that are no Unicode (half a surrogate pair, bad UTF-8) and throws when one is asked for: ask now.
+    // The parser accepts invalid Unicode (a lone surrogate, bad UTF-8), and throws only when the string is read. Read
+    // all strings now.
     private static void ReadTexts(JsonElement json)
     {
         switch (json.ValueKind)
@@ -99,7 +107,7 @@ public static class HistoryReader
         if (json.TryGetProperty("about"u8, out JsonElement about)) { history.About = about; }
     }
 
-    // Each line is valid until the next one is asked for.
+    // Each line is valid until the enumerator advances.
     private static IEnumerable<ReadOnlyMemory<byte>> Lines(Stream stream)
     {
         byte[] buffer = new byte[64 * 1024];

@@ -3,17 +3,19 @@ using System.Text.Json.Nodes;
 
 namespace Quorate.Checking.Checkers;
 
-/// <summary>Writes a history, a line at a time. Any thread may write; the lines of one process must come in their order.</summary>
+/// <summary>
+/// Writes a history line by line. Thread-safe, but the events of each process must be written in order.
+/// </summary>
 public sealed class HistoryWriter : IDisposable
 {
     private readonly Stream _stream;
     private readonly Utf8JsonWriter _json;
     private readonly Lock _lock = new();
 
-    /// <summary>Starts a file with its first line.</summary>
-    /// <param name="stream">Where to; closed with the writer.</param>
-    /// <param name="model">The model to check it by, if there is one.</param>
-    /// <param name="about">What a reader should know of the run: seed, version, faults.</param>
+    /// <summary>Writes the header line.</summary>
+    /// <param name="stream">The destination, which is closed with the writer.</param>
+    /// <param name="model">The model that should check the history, if any.</param>
+    /// <param name="about">Metadata about the run, such as its seed, version and faults.</param>
     public HistoryWriter(Stream stream, string? model = null, JsonObject? about = null)
     {
         _stream = stream;
@@ -38,7 +40,10 @@ public sealed class HistoryWriter : IDisposable
         foreach (HistoryEvent e in history.Events) { writer.Write(e); }
     }
 
-    /// <summary>Writes one line. It is handed to the stream before this returns, so a crash of the recorder loses no line before it.</summary>
+    /// <summary>
+    /// Writes one event, and passes it to the stream before returning, so that the writer itself buffers nothing that a
+    /// crash could lose.
+    /// </summary>
     public void Write(HistoryEvent line)
     {
         lock (_lock)

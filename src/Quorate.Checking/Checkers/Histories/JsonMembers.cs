@@ -2,28 +2,30 @@ using System.Text.Json;
 
 namespace Quorate.Checking.Checkers;
 
-/// <summary>The members of a line, or of an object within one, for models that have more than key and value.</summary>
-/// <param name="line">The line, for messages; 0 if there is none.</param>
+/// <summary>
+/// Typed access to the fields of an event or a nested object, for models that need more than a key and a value.
+/// </summary>
+/// <param name="line">The line number for error messages, or 0.</param>
 /// <param name="json">An object.</param>
 internal readonly struct JsonMembers(int line, JsonElement json)
 {
     private readonly JsonElement _json = json;
 
-    /// <summary>True if the member is there and not null.</summary>
+    /// <summary>True if the field is present and not null.</summary>
     public bool Has(string name) =>
         _json.TryGetProperty(name, out JsonElement member) && member.ValueKind is not (JsonValueKind.Null or JsonValueKind.Undefined);
 
-    /// <summary>A text.</summary>
-    /// <exception cref="HistoryException">It is missing or no text.</exception>
+    /// <summary>Reads a string.</summary>
+    /// <exception cref="HistoryException">The field is missing or not a string.</exception>
     public string Text(string name) =>
         _json.TryGetProperty(name, out JsonElement member) && member.ValueKind == JsonValueKind.String
             ? member.GetString()!
             : throw Bad($"\"{name}\" must be a text");
 
-    /// <summary>A whole number, 0 or more, or -1.</summary>
-    /// <param name="name">The member.</param>
-    /// <param name="otherwise">What its absence means; null if it must be there.</param>
-    /// <exception cref="HistoryException">It is not one.</exception>
+    /// <summary>Reads an integer of at least -1.</summary>
+    /// <param name="name">The field.</param>
+    /// <param name="otherwise">The default value, or null if the field is required.</param>
+    /// <exception cref="HistoryException">The field is not such an integer.</exception>
     public long Number(string name, long? otherwise = null)
     {
         if (otherwise is { } value && !Has(name)) { return value; }
@@ -33,23 +35,23 @@ internal readonly struct JsonMembers(int line, JsonElement json)
             : throw Bad($"\"{name}\" must be a whole number, 0 or more");
     }
 
-    /// <summary>True or false; false if it is missing.</summary>
-    /// <exception cref="HistoryException">It is neither.</exception>
+    /// <summary>Reads an optional Boolean, which defaults to false.</summary>
+    /// <exception cref="HistoryException">The field is not a Boolean.</exception>
     public bool Flag(string name) => Has(name) && RequiredFlag(name);
 
-    /// <summary>True or false.</summary>
-    /// <exception cref="HistoryException">It is neither.</exception>
+    /// <summary>Reads a required Boolean.</summary>
+    /// <exception cref="HistoryException">The field is missing or not a Boolean.</exception>
     public bool RequiredFlag(string name) =>
         _json.TryGetProperty(name, out JsonElement member) && member.ValueKind is JsonValueKind.True or JsonValueKind.False
             ? member.GetBoolean()
             : throw Bad($"\"{name}\" must be true or false");
 
-    /// <summary>An object.</summary>
-    /// <exception cref="HistoryException">It is not one.</exception>
+    /// <summary>Reads a nested object.</summary>
+    /// <exception cref="HistoryException">The field is missing or not an object.</exception>
     public JsonMembers Object(string name) => Of(name, _json.TryGetProperty(name, out JsonElement member) ? member : default);
 
-    /// <summary>A list of objects.</summary>
-    /// <exception cref="HistoryException">It is not one.</exception>
+    /// <summary>Reads a list of objects.</summary>
+    /// <exception cref="HistoryException">The field is not a list of objects.</exception>
     public JsonMembers[] List(string name, bool isOptional = false)
     {
         if (isOptional && !Has(name)) { return []; }
@@ -60,8 +62,8 @@ internal readonly struct JsonMembers(int line, JsonElement json)
         return list;
     }
 
-    /// <summary>A list of texts; empty if it is missing.</summary>
-    /// <exception cref="HistoryException">It is not one.</exception>
+    /// <summary>Reads an optional list of strings, which defaults to empty.</summary>
+    /// <exception cref="HistoryException">The field is not a list of strings.</exception>
     public IEnumerable<string> Texts(string name)
     {
         if (!Has(name)) { return []; }
@@ -71,7 +73,7 @@ internal readonly struct JsonMembers(int line, JsonElement json)
             : throw Bad($"\"{name}\" must be a list of texts");
     }
 
-    /// <summary>Says that something is wrong with the line.</summary>
+    /// <summary>Creates the exception for a problem in this line.</summary>
     public HistoryException Bad(string problem) => new(line, problem + ".");
 
     private JsonMembers Of(string name, JsonElement element) =>

@@ -1,15 +1,17 @@
 namespace Quorate.Checking.Checkers;
 
-/// <summary>Joins the lines that ask and answer. A process has one operation open at a time, and none after an unknown outcome.</summary>
+/// <summary>
+/// Pairs each request with its completion. A process has at most one open operation, and none after an unknown outcome.
+/// </summary>
 internal sealed class OperationPairing
 {
     private readonly Dictionary<int, Process> _processes = [];
 
-    /// <summary>Takes the next line of a client.</summary>
-    /// <param name="next">The line.</param>
-    /// <param name="index">The place of the operation that it may begin.</param>
-    /// <returns>The operation that it begins; null if it ends one.</returns>
-    /// <exception cref="HistoryException">The line does not fit what its process said before.</exception>
+    /// <summary>Consumes a client's next event.</summary>
+    /// <param name="next">The event.</param>
+    /// <param name="index">The index for a new operation.</param>
+    /// <returns>The new operation, or null if the event completes one.</returns>
+    /// <exception cref="HistoryException">The event is inconsistent with the earlier events of its process.</exception>
     public HistoryOperation? Take(HistoryEvent next, int index)
     {
         if (!_processes.TryGetValue(next.Process, out Process? process)) { _processes.Add(next.Process, process = new Process()); }

@@ -1,15 +1,16 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Leases with keys. <c>grant</c> key, least (microseconds that it lives at least); <c>attach</c> key -> value: how many keys were hung on it, in
-/// one transaction; <c>renew</c> key -> value: 0 if it was gone; <c>look</c> key -> value: how many of its keys are there; <c>revoke</c> key. Each key
-/// is a lease of its own, of one client that asks one thing after the other.
+/// The model of leases with attached keys. An operation's key names a lease, which belongs to one sequential client.
+/// <c>grant</c> has the minimum lifetime in microseconds as <c>least</c>. <c>attach</c> returns the number of keys that
+/// it attached in one transaction. <c>renew</c> returns 0 if the lease is gone. <c>look</c> returns the number of its
+/// keys that exist. <c>revoke</c> ends the lease.
 /// </summary>
 /// <remarks>
-/// A lease certainly lives until the least time has passed since its last acknowledged grant or renewal was <em>asked</em>, unless its client
-/// asked to revoke it, and so long all its keys are there. They go together, and what has gone, or was revoked with an answer, does not come
-/// back. Before an unanswered grant has shown its effect, the lease is not gone but not there yet. How long it may live beyond its time
-/// depends on leaders, of which a history does not tell.
+/// Unless it is revoked, a lease and all its keys must live for the minimum lifetime after the <em>request</em> of the
+/// last acknowledged grant or renewal. The keys vanish together. A lease that has expired, or whose revocation was
+/// acknowledged, never returns. A lease whose unanswered grant has not been observed counts as not yet created. The
+/// model sets no upper bound on the lifetime, because that depends on leader changes, which a history does not record.
 /// </remarks>
 internal sealed class LeaseModel : IModel
 {
@@ -80,7 +81,7 @@ internal sealed class LeaseModel : IModel
                     }
 
                     There(operation, state, findings);
-                    state.Keys = Math.Max(state.Keys, seen); // Nobody may have heard that they were hung on it.
+                    state.Keys = Math.Max(state.Keys, seen); // The attach may not have been acknowledged.
                 }
                 else if (state.Keys > 0) { Gone(operation, state, findings); }
 
@@ -134,7 +135,9 @@ internal sealed class LeaseModel : IModel
 
         public bool MayEnd { get; set; }
 
-        /// <summary>An answer has shown it, so that it can be gone.</summary>
+        /// <summary>
+        /// True once a response has shown that the lease exists. Only then does its absence mean that it ended.
+        /// </summary>
         public bool WasThere { get; set; }
 
         public void Extend(HistoryOperation by)

@@ -3,14 +3,16 @@ using System.Globalization;
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Locks with fencing tokens. <c>acquire</c> key, ttl? (microseconds) -> token?; <c>release</c> key; <c>use</c> key, token: a write to
-/// whatever the lock guards, which accepts it (ok) or refuses it (fail). Each key is a lock of its own.
+/// The model of locks with fencing tokens. An operation's key names a lock. <c>acquire</c> has an optional ttl in
+/// microseconds, and may return a token. <c>release</c> frees the lock. <c>use</c> presents a token to the guarded
+/// resource, which accepts it (ok) or rejects it (fail).
 /// </summary>
 /// <remarks>
-/// A client certainly holds a lock from the answer to its acquire until it asks to release, but no longer than ttl after it
-/// <em>asked</em> to acquire: the server may have counted from then. Two certain holds must not overlap. Tokens differ, and rise from one
-/// acquire to a later one; the guarded resource accepts no token below one that it had accepted before. An unanswered
-/// acquire proves nothing, an unanswered or refused release ends the certain hold. Asking again for a lock that one holds is allowed.
+/// A client certainly holds a lock from the acquire response until its release request, but no longer than ttl after
+/// the acquire <em>request</em>, because the server may count from then. Two certain holds must not overlap. Tokens are
+/// unique and increase in real time. The resource never accepts a token below one that it has accepted. An unanswered
+/// acquire proves nothing, and even an unanswered or failed release ends the certain hold. A holder may acquire its
+/// lock again.
 /// </remarks>
 internal sealed class LockModel : IModel
 {
@@ -81,7 +83,7 @@ internal sealed class LockModel : IModel
         return [.. holds.Where(h => h.From < h.Until).OrderBy(h => h.From)];
     }
 
-    // In order of their begins: each against the one of those before, of another client, that lasts longest.
+    // In order of start time, compares each hold with the earlier hold of another client that ends last.
     private static void CheckHolders(string key, List<Hold> holds, Findings findings)
     {
         Hold? longest = null;
@@ -136,7 +138,8 @@ internal sealed class LockModel : IModel
         "old token accepted",
         (earlier, later) => $"What the lock {key} guards accepted token {earlier}, and later token {later}, whose holder had lost the lock by then.");
 
-    // Whatever was asked after another's answer must have a greater token (or the same one).
+    // An operation that starts after another has completed must have a higher token, or at least an equal one if not
+    // strict.
     private static void CheckRising(
         (HistoryOperation Operation, long Token)[] tokens, bool isStrict, Findings findings, string rule, Func<long, long, string> sentence)
     {

@@ -1,14 +1,19 @@
 namespace Quorate.Checking.Checkers;
 
-/// <summary>A member of a consumer group gets a partition: <c>assign</c> with <c>generation</c>, and <c>by</c>, who it is for the group.</summary>
+/// <summary>
+/// The assignment of a partition to a member of a consumer group: an <c>assign</c> with <c>generation</c> and
+/// <c>by</c>.
+/// </summary>
 /// <param name="Operation">The operation.</param>
 /// <param name="Generation">The generation of the group.</param>
-/// <param name="By">Who.</param>
-/// <param name="Offset">Where it begins: it was told that the group is there.</param>
-/// <param name="Asked">When it asked for that offset. The answer need not show a commit that ended later.</param>
+/// <param name="By">The member's id.</param>
+/// <param name="Offset">The committed offset that the member fetched, where it starts to read.</param>
+/// <param name="Asked">
+/// The time at which it requested that offset. The response need not reflect a commit that completed later.
+/// </param>
 internal sealed record LogMember(HistoryOperation Operation, long Generation, string By, long Offset, long Asked);
 
-/// <summary>A member tells how far the group is: <c>commit</c> key, value (the next offset), <c>generation</c>; by a process of its own.</summary>
+/// <summary>An offset commit by a group member. It is recorded under a separate process.</summary>
 /// <param name="Operation">The operation.</param>
 /// <param name="Generation">The last generation that the member knew.</param>
 /// <param name="Offset">The next offset to be read.</param>
@@ -16,12 +21,13 @@ internal sealed record LogMember(HistoryOperation Operation, long Generation, st
 internal sealed record LogCommit(HistoryOperation Operation, long Generation, long Offset, string? By);
 
 /// <summary>
-/// The one consumer group of a history: a partition has one owner in a generation, who begins where the last one was; nobody passes a record that no member was given; and a record that
-/// was sent for another one (<c>of</c>) is there once for each that the group is through with.
+/// Checks the single consumer group of a history. A partition has one owner per generation, which starts at the
+/// committed offset. The group skips no record that no member received. For each record that the group has consumed,
+/// its output record (<c>of</c>) exists exactly once.
 /// </summary>
 internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Findings findings)
 {
-    /// <summary>Compares what members did and heard.</summary>
+    /// <summary>Runs all checks.</summary>
     public void Check()
     {
         foreach (LogPartition partition in partitions.Where(static partition => partition.Members.Count > 0))
@@ -46,8 +52,8 @@ internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Fin
         }
     }
 
-    // Once anybody is in a generation, nobody of an earlier one is heard.
-    // If each member has its own generation, only the next owner of the partition fences a member.
+    // Once any member has entered a generation, commits from earlier generations must be rejected. If each member has
+    // its own generation, only the partition's next owner fences a member.
     private void CheckGenerations(LogPartition partition)
     {
         foreach (LogCommit commit in partition.Commits.Where(static commit => commit.Operation.Outcome == HistoryOutcome.Ok))
@@ -64,7 +70,8 @@ internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Fin
         }
     }
 
-    // All that was told in earlier generations was told before this one. What had no answer may have come late, but not from an earlier generation than what it came after.
+    // Acknowledged commits of earlier generations precede this assignment. An unanswered commit may take effect late
+    // and lower the offset, but not after a commit of a later generation by another member.
     private void CheckBegin(LogPartition partition, LogMember member)
     {
         LogCommit? last = partition.Commits
@@ -101,7 +108,7 @@ internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Fin
 
     private void CheckWork()
     {
-        var done = new Dictionary<string, HistoryOperation>(); // By what it was done for.
+        var done = new Dictionary<string, HistoryOperation>(); // Keyed by the input record.
         bool isAny = false;
         foreach (LogPartition partition in partitions)
         {

@@ -3,13 +3,14 @@ using System.Text.Json;
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Partitions of a log. <c>send</c> key (the partition), value -> offset; <c>assign</c> key, offset?: the process reads on from there;
-/// <c>poll</c> key -> records: [[offset, value], ...]; <c>drain</c> key -> records: the whole partition, first to last.
+/// The model of a partitioned log. An operation's key names a partition. <c>send</c> appends a value and returns its
+/// offset. <c>assign</c> positions a consumer at an optional offset. <c>poll</c> returns the next records as offset and
+/// value pairs. <c>drain</c> returns the whole partition.
 /// </summary>
 /// <remarks>
-/// Every value is sent once in a history. Offsets may have gaps; nothing is deleted. Unanswered sends may have happened or not. A <c>send</c> may tell more: <c>by</c> and
-/// <c>number</c>, a producer that keeps its order, and which of its records this is; <c>txn</c>, the transaction that it is a part of (<see cref="LogTransactions"/>). What the members
-/// of a consumer group tell is for <see cref="LogGroup"/>.
+/// Each value is sent once in a history. Offsets may have gaps, and no record is deleted. An unanswered send may or may
+/// not take effect. A <c>send</c> may name an ordered producer and a sequence number (<c>by</c>, <c>number</c>), and a
+/// transaction (<c>txn</c>; see <see cref="LogTransactions"/>). <see cref="LogGroup"/> checks consumer groups.
 /// </remarks>
 internal sealed class LogModel : IModel
 {
@@ -54,29 +55,31 @@ internal sealed class LogPartition(string name, Findings findings)
     private readonly SortedDictionary<long, (string Value, HistoryOperation By)> _records = [];
     private readonly Dictionary<string, (long Offset, HistoryOperation By)> _offsets = [];
 
-    /// <summary>What it is called.</summary>
+    /// <summary>The partition's name.</summary>
     public string Name => name;
 
-    /// <summary>What is known to be there, by offset.</summary>
+    /// <summary>The records known to exist, sorted by offset.</summary>
     public IEnumerable<(long Offset, string Value, HistoryOperation By)> Known => _records.Select(static record => (record.Key, record.Value.Value, record.Value.By));
 
-    /// <summary>Offsets that consumers were given.</summary>
+    /// <summary>The offsets that polls returned.</summary>
     public HashSet<long> Given => [.. _reads.Where(static read => read.Operation.Function == "poll").SelectMany(static read => read.Records.Select(static record => record.Offset))];
 
-    /// <summary>Those who got it as members of a group.</summary>
+    /// <summary>The assignments of this partition to group members.</summary>
     public List<LogMember> Members { get; } = [];
 
-    /// <summary>How far the group was said to be.</summary>
+    /// <summary>The group's offset commits.</summary>
     public List<LogCommit> Commits { get; } = [];
 
-    /// <summary>All that was sent, by value.</summary>
+    /// <summary>All sends, by value.</summary>
     public IReadOnlyDictionary<string, HistoryOperation> Sends => _sends;
 
-    /// <summary>Reads of the whole partition, each with the values that it showed.</summary>
+    /// <summary>The reads of the whole partition, with the values that each returned.</summary>
     public IEnumerable<(HistoryOperation Operation, HashSet<string> Values)> Drains =>
         _reads.Where(static read => read.Operation.Function == "drain").Select(static read => (read.Operation, read.Records.Select(static record => record.Value).ToHashSet()));
 
-    /// <summary>Who was told of each value first: the sender, when it was acknowledged, or somebody who read it.</summary>
+    /// <summary>
+    /// Returns, for each value, the first operation that confirmed it: its acknowledged send, or a read.
+    /// </summary>
     public Dictionary<string, HistoryOperation> FirstTold()
     {
         var first = new Dictionary<string, HistoryOperation>();
@@ -90,13 +93,13 @@ internal sealed class LogPartition(string name, Findings findings)
         return first;
     }
 
-    /// <summary>Sends that were answered.</summary>
+    /// <summary>The number of acknowledged sends.</summary>
     public int Acknowledged => _acknowledged.Count;
 
-    /// <summary>Records in all polls and drains.</summary>
+    /// <summary>The number of records in all polls and drains.</summary>
     public int Read => _reads.Sum(r => r.Records.Length);
 
-    /// <summary>Takes the next operation, in the order of asking of each process.</summary>
+    /// <summary>Adds the next operation. The operations of each process must be in request order.</summary>
     public void Take(HistoryOperation operation)
     {
         var asked = new JsonMembers(operation.Invoke.Line, operation.Invoke.Json);
@@ -190,7 +193,7 @@ internal sealed class LogPartition(string name, Findings findings)
         }
     }
 
-    // A record sent after another was acknowledged stands behind it.
+    // A record that is sent after another was acknowledged must have a higher offset.
     private void CheckSendOrder()
     {
         (HistoryOperation Operation, long Offset, string Value)[] byAnswer = [.. _acknowledged.OrderBy(a => a.Operation.Returned)];
@@ -215,7 +218,7 @@ internal sealed class LogPartition(string name, Findings findings)
         }
     }
 
-    // The records of a producer that numbers them stand in that order, however often it has sent them.
+    // A producer's numbered records must appear in that order, even after retries.
     private void CheckProducers()
     {
         var last = new Dictionary<string, (long Number, string Value)>();
@@ -258,7 +261,8 @@ internal sealed class LogPartition(string name, Findings findings)
         }
     }
 
-    // Where a consumer read offset 5 and then 8, no record may be known at 6 or 7: offsets below one that is read are settled.
+    // If a consumer read offset 5 and then 8, no record may exist at 6 or 7, because offsets below a visible one are
+    // final.
     private void CheckConsumers()
     {
         long[] known = [.. _records.Keys];
@@ -274,7 +278,7 @@ internal sealed class LogPartition(string name, Findings findings)
                     continue;
                 }
 
-                // A drain is a reading of its own, from the first record on.
+                // A drain starts at the first record, independently of the consumer's position.
                 bool isDrain = read.Operation.Function == "drain";
                 long? position = isDrain ? -1 : last;
                 foreach ((long offset, string value) in read.Records)
@@ -322,7 +326,7 @@ internal sealed class LogPartition(string name, Findings findings)
         HistoryException Bad() => new(answer.Line, "\"records\" must be a list of [offset, value].");
     }
 
-    /// <summary>An operation and its label in pictures.</summary>
+    /// <summary>Returns an operation with its label for diagrams.</summary>
     public static (HistoryOperation Operation, string Label) Shown(HistoryOperation operation) => (operation, operation.Function switch
     {
         "send" when operation.Outcome == HistoryOutcome.Ok =>

@@ -2,8 +2,13 @@ using System.Collections.Immutable;
 
 namespace Quorate.Checking.Checkers;
 
-/// <summary>Sends with the same <c>txn</c> are one transaction, over any partitions: once somebody was told of one of its records, every later read of a whole partition shows all of them.</summary>
-/// <remarks>That no aborted record is read needs no rule of its own: its send has failed.</remarks>
+/// <summary>
+/// Checks that transactions are atomic. Sends with the same <c>txn</c> form one transaction, across any partitions.
+/// Once one of its records is acknowledged or read, every later drain must show all its records in that partition.
+/// </summary>
+/// <remarks>
+/// Aborted reads need no separate rule, because the sends of an aborted transaction are recorded as failed.
+/// </remarks>
 internal static class LogTransactions
 {
     public static void Check(IReadOnlyCollection<LogPartition> partitions, Findings findings)

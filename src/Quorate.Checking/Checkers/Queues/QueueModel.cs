@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Queues: first in, first out. <c>push</c> key, value; <c>pop</c> key -> value, or null: there was nothing; <c>rest</c> key -> value: the list of all that is in it, front to back,
-/// which stays there.
+/// The model of FIFO queues. An operation's key names a queue. <c>push</c> adds a value. <c>pop</c> returns a value, or
+/// null if the queue is empty. <c>rest</c> returns all remaining values, front to back, without removing them.
 /// </summary>
 /// <remarks>Every value is pushed once in a history. A pop of unknown outcome may have taken one value.</remarks>
 internal sealed class QueueModel : IModel
@@ -45,12 +45,12 @@ internal sealed class OneQueue(string name, Findings findings)
     private readonly Dictionary<string, Element> _elements = [];
     private readonly List<(HistoryOperation Operation, string? Value)> _pops = [];
     private readonly List<(HistoryOperation Operation, string[] Values)> _rests = [];
-    private readonly List<HistoryOperation> _unknown = []; // Pops.
+    private readonly List<HistoryOperation> _unknown = []; // The pops of unknown outcome.
 
-    /// <summary>Elements that somebody was given.</summary>
+    /// <summary>The number of pops that returned an element.</summary>
     public int Popped => _pops.Count(static pop => pop.Value is not null);
 
-    /// <summary>Takes the next operation.</summary>
+    /// <summary>Adds the next operation.</summary>
     public void Take(HistoryOperation operation)
     {
         bool isOk = operation.Outcome == HistoryOutcome.Ok;
@@ -78,7 +78,7 @@ internal sealed class OneQueue(string name, Findings findings)
         HistoryException Bad(string what) => new(operation.Invoke.Line, what + ".");
     }
 
-    /// <summary>Compares what came out with what went in.</summary>
+    /// <summary>Checks the pops and the remaining elements against the pushes.</summary>
     public void Check()
     {
         int before = findings.All.Count;
@@ -137,7 +137,7 @@ internal sealed class OneQueue(string name, Findings findings)
                 Shown(rest));
         }
 
-        Element? latest = null; // Pushed, of those in front.
+        Element? latest = null; // Of the elements in front, the one whose push started last.
         foreach (string value in values)
         {
             if (!_elements.TryGetValue(value, out Element? element)) { continue; }
@@ -150,11 +150,11 @@ internal sealed class OneQueue(string name, Findings findings)
         }
     }
 
-    // Of all that had been pushed before an element was, nothing may be there any more when that is popped.
+    // When an element is popped, all elements that were pushed before it must be gone.
     private void CheckTurns()
     {
         Element[] byPush = [.. _elements.Values.OrderBy(static element => element.PushedBy)];
-        Element? longest = null; // Of those before.
+        Element? longest = null; // Of the earlier elements, the one that certainly stayed longest.
         int next = 0;
         foreach (Element element in _elements.Values.Where(static element => element.Pop is not null).OrderBy(static element => element.Push.Invoked))
         {
@@ -172,7 +172,7 @@ internal sealed class OneQueue(string name, Findings findings)
         }
     }
 
-    // Who finds nothing must have had a moment in which no element was there for certain.
+    // An empty pop needs an instant at which no element was certainly in the queue.
     private void CheckEmpty()
     {
         Element[] certain = [.. _elements.Values.Where(static element => element.PushedBy < element.ThereUntil).OrderBy(static element => element.PushedBy)];
@@ -207,13 +207,17 @@ internal sealed class OneQueue(string name, Findings findings)
 
         public HistoryOperation? Pop { get; set; }
 
-        /// <summary>By then it was in the queue: its push was answered, or somebody saw it.</summary>
+        /// <summary>
+        /// The time by which the element was certainly pushed: its push was acknowledged, or a client observed it.
+        /// </summary>
         public long PushedBy { get; private set; } = push.Outcome == HistoryOutcome.Ok ? push.Returned : long.MaxValue;
 
-        /// <summary>Before that nobody took it out.</summary>
+        /// <summary>The time before which the element was certainly not removed.</summary>
         public long ThereUntil { get; private set; } = long.MinValue;
 
-        /// <summary>Only who got no answer can have taken it, and that no earlier.</summary>
+        /// <summary>
+        /// Records that only a pop of unknown outcome can have removed the element, and not before this time.
+        /// </summary>
         public void StaysUntil(long time) => ThereUntil = Math.Max(ThereUntil, time);
 
         public void SeenBy(HistoryOperation operation)

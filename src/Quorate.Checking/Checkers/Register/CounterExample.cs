@@ -1,12 +1,12 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// A small part of a register's operations that has no order either. Only such steps are taken that keep every possible order possible:
-/// were the whole legal, so would the part be. Hence a part that fails proves that the whole does.
+/// Shrinks a non-linearizable register history to a small counterexample. Every reduction step preserves
+/// linearizability, so a reduced history that fails proves that the original fails.
 /// </summary>
 internal sealed class CounterExample
 {
-    // One search may take a tenth of what all may take together.
+    // One search may use a tenth of the total budget.
     private readonly int _maxStates;
     private long _budget;
 
@@ -16,9 +16,9 @@ internal sealed class CounterExample
         _maxStates = maxStates / 10;
     }
 
-    /// <summary>Removes operations while what is left still fails.</summary>
-    /// <param name="failing">Operations without an order.</param>
-    /// <param name="maxStates">How much may be spent on making it small.</param>
+    /// <summary>Removes operations as long as the remainder still fails.</summary>
+    /// <param name="failing">Operations that are not linearizable.</param>
+    /// <param name="maxStates">The search budget for the reduction.</param>
     public static IReadOnlyList<RegisterOperation> Minimize(IReadOnlyList<RegisterOperation> failing, int maxStates) =>
         new CounterExample(maxStates).Run(failing, RegisterCheck.Decide(failing, maxStates).StuckAt);
 
@@ -46,7 +46,7 @@ internal sealed class CounterExample
         return decision.Kind == VerdictKind.Violated;
     }
 
-    // What happened up to a moment is legal if the whole is; operations still open then are without an answer.
+    // Every prefix of a legal history is legal, if the operations that are open at its end count as unanswered.
     private IReadOnlyList<RegisterOperation> ShortestPrefix(IReadOnlyList<RegisterOperation> failing)
     {
         long[] ends = [.. failing.Where(o => !o.IsUnknown).Select(o => o.Returned).Distinct().Order()];
@@ -65,7 +65,7 @@ internal sealed class CounterExample
     private static RegisterOperation[] Prefix(IReadOnlyList<RegisterOperation> operations, long end) =>
         [.. operations.Where(o => o.Invoked <= end && (o.Returned <= end || o.Sets)).Select(o => o.Returned <= end ? o : Open(o))];
 
-    // A search fails at the end of what it was given, so a few operations before that are tried first, then twice as many, and so on.
+    // A search fails at the end of its input, so try the last few operations first, and then double their number.
     private IReadOnlyList<RegisterOperation> ShortestSuffix(RegisterOperation[] failing)
     {
         long[] starts = [.. failing.Select(o => o.Invoked).Distinct().OrderDescending()];
@@ -78,8 +78,9 @@ internal sealed class CounterExample
         return failing;
     }
 
-    // What happened from a moment on is legal if the whole is, the register holding then whatever it may have been set to before:
-    // writes at that moment stand for it. Operations open then may have taken effect before, so they are without an answer.
+    // A suffix of a legal history is legal if the register may start with any earlier value. Synthetic writes at the
+    // start represent those values. Operations that are open then may already have taken effect, so they count as
+    // unanswered.
     private static List<RegisterOperation> Suffix(RegisterOperation[] operations, long start)
     {
         var suffix = operations
@@ -101,7 +102,7 @@ internal sealed class CounterExample
     private static RegisterOperation Open(RegisterOperation o) =>
         o with { Returned = long.MaxValue, Kind = o.Kind == RegisterKind.Write ? o.Kind : RegisterKind.Attempt };
 
-    // A swap counts as a blind write, which demands less: then what came before it can go.
+    // Weakens a swap to a blind write, so that the operations before it can be removed.
     private IReadOnlyList<RegisterOperation> Relaxed(IReadOnlyList<RegisterOperation> operations)
     {
         IReadOnlyList<RegisterOperation> left = operations;
@@ -119,8 +120,9 @@ internal sealed class CounterExample
     private static List<HashSet<RegisterOperation>> Observations(IReadOnlyList<RegisterOperation> operations) =>
         [.. operations.Where(o => !o.Sets).Select(o => new HashSet<RegisterOperation>(ReferenceEqualityComparer.Instance) { o })];
 
-    // All that set or saw a value, and what follows from it. Whoever does not speak of the value cannot miss it, except a mismatch:
-    // without the value between, the register might hold what the mismatch did not find.
+    // A block is all operations that set or observed a value, and the values swapped in from it. Removing a block
+    // affects no other operation except a mismatch: without the block's values, the register might hold the expected
+    // value.
     private static List<HashSet<RegisterOperation>> Blocks(IReadOnlyList<RegisterOperation> operations)
     {
         var blocks = new List<HashSet<RegisterOperation>>();
@@ -161,7 +163,7 @@ internal sealed class CounterExample
         _ => [o.Seen],
     };
 
-    // Large shares first: half of them, a quarter, and so on down to single ones.
+    // Removes chunks of decreasing size, as in delta debugging: halves, then quarters, down to single items.
     private IReadOnlyList<RegisterOperation> Without(IReadOnlyList<RegisterOperation> operations, List<HashSet<RegisterOperation>> removable)
     {
         IReadOnlyList<RegisterOperation> left = operations;

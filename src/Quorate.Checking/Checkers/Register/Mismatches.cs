@@ -1,16 +1,16 @@
 namespace Quorate.Checking.Checkers;
 
-/// <summary>Fits compare-and-sets that did not match into an order that was found without them.</summary>
+/// <summary>Inserts failed compare-and-sets into a linearization that was found without them.</summary>
 internal static class Mismatches
 {
-    /// <summary>True if all fit. If not, another order may still take them.</summary>
-    /// <param name="order">Operations in order; each value is held for one unbroken stretch.</param>
-    /// <param name="mismatches">To be fitted in.</param>
+    /// <summary>True if all can be inserted. If not, another linearization may still admit them.</summary>
+    /// <param name="order">The linearization. The register holds each value for one contiguous interval.</param>
+    /// <param name="mismatches">The failed compare-and-sets.</param>
     public static bool Fit(RegisterOperation[] order, RegisterOperation[] mismatches)
     {
         if (mismatches.Length == 0) { return true; }
 
-        // Place p is after p operations. Of value[p] the stretch goes on to before until[p].
+        // Position p is after p operations. The register holds value[p] there, and until just before position until[p].
         int count = order.Length;
         int[] value = new int[count + 1];
         for (int i = 0; i < count; i++) { value[i + 1] = order[i].Sets ? order[i].Value : value[i]; }
@@ -22,7 +22,7 @@ internal static class Mismatches
         for (int i = 0; i < count; i++) { greatestCallTo[i] = Math.Max(i > 0 ? greatestCallTo[i - 1] : -1, order[i].Invoked); }
         for (int i = count - 1; i >= 0; i--) { leastReturnFrom[i] = Math.Min(i + 1 < count ? leastReturnFrom[i + 1] : long.MaxValue, order[i].Returned); }
 
-        // Taking the first place for each is best: a place only bounds, from below, those asked after it returned.
+        // The earliest valid position is always best, because a position is only a lower bound for later operations.
         RegisterOperation[] asked = [.. mismatches.OrderBy(m => m.Invoked)];
         var ended = new PriorityQueue<int, long>();
         int least = 0;
@@ -44,7 +44,7 @@ internal static class Mismatches
         return true;
     }
 
-    // The first index at which a rising sequence satisfies the condition; its length if none does.
+    // Returns the first index at which a sorted sequence satisfies the condition, or its length if there is none.
     private static int First(long[] rising, Func<long, bool> condition)
     {
         int low = 0;

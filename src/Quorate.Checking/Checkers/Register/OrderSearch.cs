@@ -3,24 +3,27 @@ using Quorate.Core;
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Searches for an order of the operations that explains every answer, whatever the values: Wing and Gong's depth-first search with
-/// Lowe's memo ("Testing for linearizability", 2017). Exponential at worst, hence a bound.
+/// Searches for a linearization, even if values repeat. This is Wing and Gong's depth-first search with Lowe's
+/// memoization ("Testing for linearizability", 2017). The worst case is exponential, so the search is bounded.
 /// </summary>
 internal sealed class OrderSearch
 {
     private readonly RegisterOperation[] _operations;
     private readonly int[] _callNode;
     private readonly int[] _returnNode;
-    private readonly int[] _operationAt; // By node; calls as they are, returns as -1.
+    private readonly int[] _operationAt; // For each node: the operation of a call, or -1 for a return.
     private readonly int[] _next;
     private readonly int[] _previous;
     private readonly int _head; // The list of events is a ring through this node.
-    private readonly int[] _twin; // An earlier unanswered operation that asks the same: it goes first, since one is as good as the other.
+
+    // For each unanswered operation: an earlier identical one, or -1. They are interchangeable, so the earlier is
+    // placed first.
+    private readonly int[] _twin;
     private readonly bool[] _isPlaced;
     private readonly UInt128[] _code;
     private readonly HashSet<(UInt128 Placed, int Value)> _met = [];
     private readonly Stack<(int Operation, int Value, bool IsForced)> _path = new();
-    private readonly long[] _returnTime; // By node; returns only.
+    private readonly long[] _returnTime; // For each node: the time of a return, or -1 for a call.
     private long _stuckAt = -1;
     private UInt128 _placed;
     private int _value;
@@ -33,7 +36,8 @@ internal sealed class OrderSearch
         var events = new List<(long Time, int Kind, int Operation)>(count * 2);
         for (int i = 0; i < count; i++)
         {
-            events.Add((operations[i].Invoked, 0, i)); // A call before a return of the same time: they count as concurrent.
+            // At equal times a call sorts before a return, so the operations count as concurrent.
+            events.Add((operations[i].Invoked, 0, i));
             if (!operations[i].IsUnknown) { events.Add((operations[i].Returned, 1, i)); }
         }
 
@@ -73,14 +77,15 @@ internal sealed class OrderSearch
         }
     }
 
-    /// <summary>Decides; undecided if more than that many states were visited.</summary>
+    /// <summary>Runs the search. The result is undecided if it reaches <paramref name="maxStates"/>.</summary>
     public static RegisterDecision Decide(IReadOnlyList<RegisterOperation> operations, int maxStates)
     {
         var search = new OrderSearch([.. WithoutIrrelevant(operations)]);
         return new(search.Run(maxStates), search._met.Count, search._stuckAt);
     }
 
-    // An unanswered write whose value nobody looks for need not have happened, unless a mismatch may owe itself to it.
+    // An unanswered write whose value no operation observes or expects can be dropped, unless it might explain a
+    // mismatch.
     private static IEnumerable<RegisterOperation> WithoutIrrelevant(IReadOnlyList<RegisterOperation> operations)
     {
         if (operations.Any(o => o.Kind == RegisterKind.Mismatch)) { return operations; }
@@ -125,14 +130,14 @@ internal sealed class OrderSearch
             }
             else
             {
-                // A return whose call is not placed, and nothing left to try.
+                // The search reached a return whose call is not placed, so it must backtrack.
                 if (node != _head) { _stuckAt = Math.Max(_stuckAt, _returnTime[node]); }
                 if (!StepBack(out node)) { return VerdictKind.Violated; }
             }
         }
     }
 
-    // A read that fits, or a mismatch, is never worse now than later: no other choice need be tried in its place.
+    // Placing a valid read or mismatch immediately is never worse than placing it later, so it needs no backtracking.
     private void PlaceWhatChangesNothing()
     {
         int node = _next[_head];
@@ -142,7 +147,7 @@ internal sealed class OrderSearch
             if (!o.Sets && o.TryApply(_value, out _))
             {
                 Place(operation, _value, isForced: true);
-                node = _next[_head]; // Its return is gone, so further calls may have come near.
+                node = _next[_head]; // Its return is removed, so more calls may be eligible.
             }
             else
             {
@@ -163,7 +168,7 @@ internal sealed class OrderSearch
         Unlink(_returnNode[operation]);
     }
 
-    // Takes back up to and with the last choice; what comes after it in the list is to be tried next.
+    // Undoes all steps up to and including the last free choice. The search continues at the next node in the list.
     private bool StepBack(out int node)
     {
         while (_path.TryPop(out (int Operation, int Value, bool IsForced) last))

@@ -1,17 +1,17 @@
 namespace Quorate.Checking.Checkers;
 
-/// <summary>Whether the operations of one register have an order that explains every answer, and what it took to tell.</summary>
-/// <param name="Kind">Undecided only if a search met its bound.</param>
-/// <param name="States">States that a search visited; 0 if none was needed.</param>
-/// <param name="StuckAt">If a search failed: no order gets past the operations that had returned at this time.</param>
+/// <summary>The result of a linearizability check of one register.</summary>
+/// <param name="Kind">The verdict. It is undecided only if a search reached its bound.</param>
+/// <param name="States">The number of states searched, or 0 if no search was needed.</param>
+/// <param name="StuckAt">After a failed search, the time of the return that no linearization gets past.</param>
 internal readonly record struct RegisterDecision(VerdictKind Kind, int States = 0, long? StuckAt = null);
 
-/// <summary>Decides about one register.</summary>
+/// <summary>Checks one register for linearizability.</summary>
 internal static class RegisterCheck
 {
-    /// <summary>Decides.</summary>
-    /// <param name="operations">All that may have happened, in any order.</param>
-    /// <param name="maxStates">Most states that a search may visit.</param>
+    /// <summary>Uses the zone algorithm if values are unique, and falls back to a search.</summary>
+    /// <param name="operations">All operations that may have taken effect, in any order.</param>
+    /// <param name="maxStates">The maximum number of states to search.</param>
     public static RegisterDecision Decide(IReadOnlyList<RegisterOperation> operations, int maxStates)
     {
         if (HasUniqueValues(operations))
@@ -24,7 +24,7 @@ internal static class RegisterCheck
         return OrderSearch.Decide(operations, maxStates);
     }
 
-    // Then a value tells which operation set it, and the order follows from what was seen.
+    // A unique value identifies the operation that wrote it, so the order follows from the observations.
     private static bool HasUniqueValues(IReadOnlyList<RegisterOperation> operations)
     {
         var values = new HashSet<int> { RegisterOperation.Nothing };

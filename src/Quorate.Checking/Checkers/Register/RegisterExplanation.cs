@@ -1,9 +1,9 @@
 namespace Quorate.Checking.Checkers;
 
-/// <summary>Says in words and with a diagram why the operations of a register have no order.</summary>
+/// <summary>Explains, in text and with a diagram, why a register's history is not linearizable.</summary>
 internal static class RegisterExplanation
 {
-    /// <summary>Explains the smallest part that fails.</summary>
+    /// <summary>Shrinks the history to a counterexample and explains that.</summary>
     public static Violation Of(RegisterParser register, History history, CheckOptions options)
     {
         IReadOnlyList<RegisterOperation> part = CounterExample.Minimize(register.Operations, options.MaxStates);
@@ -24,7 +24,7 @@ internal static class RegisterExplanation
         };
     }
 
-    /// <summary>What was asked and answered: "read: 5", "write 5", "cas 1 to 2: no match".</summary>
+    /// <summary>Formats an operation and its result: "read: 5", "write 5", "cas 1 to 2: no match".</summary>
     public static string LabelOf(HistoryOperation operation)
     {
         string end = operation.Outcome switch { HistoryOutcome.Ok => "", HistoryOutcome.Failed => ": refused", _ => ": no answer" };

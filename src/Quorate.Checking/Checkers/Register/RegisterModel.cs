@@ -1,12 +1,13 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Linearizable registers (Herlihy and Wing, 1990) with <c>read</c>, <c>write</c> and <c>cas</c>: every operation takes effect at one
-/// moment between call and answer. Each key is a register of its own, checked alone (locality); it holds nothing at the start.
+/// Linearizable registers (Herlihy and Wing, 1990) with <c>read</c>, <c>write</c> and <c>cas</c>: every operation takes
+/// effect at one instant between its request and its response. Each key is a separate register that starts empty.
+/// Linearizability is local, so each is checked on its own.
 /// </summary>
 internal sealed class RegisterModel : IModel
 {
-    // The first violation is the one to understand; making each of hundreds small would take long and help nobody.
+    // Shrinking is slow, and the first few violations are the useful ones.
     private const int MostExplained = 3;
 
     public string Name => "register";
@@ -23,7 +24,7 @@ internal sealed class RegisterModel : IModel
             register.Take(operation);
         }
 
-        // The largest first, so that no thread begins it when the others have ended.
+        // Largest first, so that the longest check does not start last.
         RegisterParser[] registers = [.. byKey.Values.OrderByDescending(r => r.Operations.Count)];
         var kinds = new VerdictKind[registers.Length];
         if (options.Threads > 1)

@@ -1,31 +1,35 @@
 namespace Quorate.Checking.Checkers;
 
-/// <summary>What an operation did to a register, or may have done.</summary>
+/// <summary>The effect, or possible effect, of an operation on a register.</summary>
 internal enum RegisterKind
 {
-    /// <summary>Saw a value.</summary>
+    /// <summary>A read, which observed a value.</summary>
     Read,
 
-    /// <summary>Set a value. Whether it did is unknown if it has no return.</summary>
+    /// <summary>A write. Without a return time, its outcome is unknown.</summary>
     Write,
 
-    /// <summary>Saw the expected value and replaced it: a compare-and-set that matched.</summary>
+    /// <summary>A successful compare-and-set, which observed the expected value and replaced it.</summary>
     Swap,
 
-    /// <summary>Saw a value other than the expected one: a compare-and-set that did not match.</summary>
+    /// <summary>A failed compare-and-set, which observed a value other than the expected one.</summary>
     Mismatch,
 
-    /// <summary>A compare-and-set without an answer: a swap, a mismatch, or nothing.</summary>
+    /// <summary>An unanswered compare-and-set. It may have succeeded, failed or never run.</summary>
     Attempt,
 }
 
-/// <summary>An operation on one register. Values are numbers given to the distinct texts of a key; 0 is "no value".</summary>
+/// <summary>
+/// An operation on one register. Each distinct value of a key is mapped to an integer, and 0 means "no value".
+/// </summary>
 internal sealed record RegisterOperation
 {
     /// <summary>The number that stands for "no value", which a register holds at the start.</summary>
     public const int Nothing = 0;
 
-    /// <summary>The client's operation; null for a write that stands for what was before (<see cref="CounterExample"/>).</summary>
+    /// <summary>
+    /// The operation in the history. Null for a synthetic write (<see cref="CounterExample"/>) and in the live check.
+    /// </summary>
     public required HistoryOperation? Source { get; init; }
 
     public required RegisterKind Kind { get; init; }
@@ -38,7 +42,7 @@ internal sealed record RegisterOperation
 
     public required long Invoked { get; init; }
 
-    /// <summary><see cref="long.MaxValue"/> if nobody knows whether it happened.</summary>
+    /// <summary>The time of the response, or <see cref="long.MaxValue"/> if the outcome is unknown.</summary>
     public required long Returned { get; init; }
 
     public bool IsUnknown => Returned == long.MaxValue;
@@ -46,10 +50,12 @@ internal sealed record RegisterOperation
     /// <summary>True if it may change the register.</summary>
     public bool Sets => Kind is RegisterKind.Write or RegisterKind.Swap or RegisterKind.Attempt;
 
-    /// <summary>True if it certainly found the register at <see cref="Seen"/>.</summary>
+    /// <summary>True if it certainly observed the value <see cref="Seen"/>.</summary>
     public bool Sees => Kind is RegisterKind.Read or RegisterKind.Swap;
 
-    /// <summary>True if it fits a register of this value; then what it leaves behind.</summary>
+    /// <summary>
+    /// Returns true if the operation is valid on a register with this value, and gives the value afterwards.
+    /// </summary>
     public bool TryApply(int value, out int after)
     {
         after = Sets ? Value : value;
@@ -57,7 +63,7 @@ internal sealed record RegisterOperation
         {
             RegisterKind.Write => true,
             RegisterKind.Mismatch => Seen != value,
-            _ => Seen == value, // An attempt that does not match changes nothing, so it need not be placed.
+            _ => Seen == value, // A failed attempt changes nothing, so it need not be placed.
         };
     }
 }

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Quorate.Checking.Checkers;
 
-/// <summary>The operations of one register, as its history tells them.</summary>
+/// <summary>Parses the operations of one register from a history.</summary>
 internal sealed class RegisterParser
 {
     private readonly Dictionary<string, int> _numbers = [];
@@ -13,13 +13,15 @@ internal sealed class RegisterParser
 
     public string Key { get; }
 
-    /// <summary>Everything that was asked of the register.</summary>
+    /// <summary>All operations on the register.</summary>
     public IReadOnlyList<HistoryOperation> All => _all;
 
-    /// <summary>What was refused, or is an unanswered read, says nothing about the register: it is not among these.</summary>
+    /// <summary>
+    /// The operations that constrain the register. Failed operations and unanswered reads are excluded.
+    /// </summary>
     public IReadOnlyList<RegisterOperation> Operations => _operations;
 
-    /// <exception cref="HistoryException">It is no operation of a register.</exception>
+    /// <exception cref="HistoryException">The operation is not a register operation.</exception>
     public void Take(HistoryOperation operation)
     {
         _all.Add(operation);
@@ -55,8 +57,8 @@ internal sealed class RegisterParser
         }
     }
 
-    /// <summary>The two values of a compare-and-set.</summary>
-    /// <exception cref="HistoryException">There are not two.</exception>
+    /// <summary>Returns the expected and the new value of a compare-and-set.</summary>
+    /// <exception cref="HistoryException">The event does not have exactly two values.</exception>
     public static (JsonElement Expected, JsonElement Value) PairOf(HistoryEvent cas) =>
         cas.Value is { ValueKind: JsonValueKind.Array } pair && pair.GetArrayLength() == 2
             ? (pair[0], pair[1])

@@ -1,12 +1,15 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// What became of the operations without an answer, if every value was set by one operation only: whoever saw a value proves that it
-/// was set, before the seer's own return. What nobody saw can be left out, as if it had not happened.
+/// Resolves unanswered operations when all written values are unique. An operation that observed a value proves that
+/// the value was written before that operation returned. A write that was never observed can be dropped.
 /// </summary>
 internal static class UnknownOutcomes
 {
-    /// <summary>The certain operations, without mismatches, and the unanswered ones that certainly happened, with a return.</summary>
+    /// <summary>
+    /// Returns the answered operations except mismatches, plus the unanswered ones that were observed, with an inferred
+    /// return time.
+    /// </summary>
     public static RegisterOperation[] Resolve(IReadOnlyList<RegisterOperation> operations)
     {
         var unknown = new Dictionary<int, RegisterOperation>();
@@ -17,7 +20,9 @@ internal static class UnknownOutcomes
 
         RegisterOperation[] answered = [.. operations.Where(o => !o.IsUnknown && o.Kind != RegisterKind.Mismatch)];
         if (unknown.Count == 0) { return answered; }
-        var seenBy = new Dictionary<int, long>(); // The unknown values that were seen, and the earliest return of a seer.
+
+        // For each observed value of an unanswered write: the earliest return of an observer.
+        var seenBy = new Dictionary<int, long>();
         foreach (RegisterOperation o in answered)
         {
             if (o.Sees) { See(o.Seen, o.Returned); }
@@ -27,7 +32,7 @@ internal static class UnknownOutcomes
             ? o with { Kind = RegisterKind.Swap, Returned = seen.Value }
             : o with { Returned = seen.Value })];
 
-        // A swap that certainly happened saw its expected value, which may be of unknown outcome in turn.
+        // An observed swap in turn observed its expected value, whose write may be unanswered too.
         void See(int value, long before)
         {
             while (unknown.TryGetValue(value, out RegisterOperation? writer) && (!seenBy.TryGetValue(value, out long known) || before < known))

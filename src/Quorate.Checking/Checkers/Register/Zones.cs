@@ -1,20 +1,24 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Orders certain operations on a register of unique values, without search (after Gibbons and Korach, "Testing shared memories", 1997,
-/// with chains of compare-and-sets added).
+/// Linearizes operations with known outcomes and unique values, without a search. It follows Gibbons and Korach,
+/// "Testing shared memories" (1997), extended to chains of compare-and-sets.
 /// </summary>
 /// <remarks>
-/// A block is what must stand together: a blind write, the reads of its value, the swap that replaced it, the reads of that value, and
-/// so on. Inside, the order is fixed. Of two blocks, A must precede B if and only if some operation of A returned before some operation
-/// of B was asked: least return of A less than greatest call of B. Any cycle of such demands contains one of two blocks, so an order
-/// exists if and only if no two forward zones [least return, greatest call] overlap and no backward zone (call before return) lies
-/// inside a forward one.
+/// A block is a set of operations that must be contiguous: a blind write, the reads of its value, the swap that
+/// replaced it, the reads of the new value, and so on. Its internal order is fixed. Block A must precede block B if and
+/// only if A's earliest return is before B's latest call.
+///
+/// A block's zone is the interval between those two times. It is forward if the return comes first, and backward
+/// otherwise. Any cycle of constraints contains a cycle of two blocks. A linearization therefore exists if and only if
+/// no two forward zones overlap and no backward zone lies inside a forward zone.
 /// </remarks>
 internal static class Zones
 {
     /// <summary>An order of all operations that explains every answer; null if there is none.</summary>
-    /// <param name="operations">Reads, writes and swaps, all with a return; no value set twice, <see cref="RegisterOperation.Nothing"/> never.</param>
+    /// <param name="operations">
+    /// Reads, writes and swaps, all with a return; no value set twice, <see cref="RegisterOperation.Nothing"/> never.
+    /// </param>
     public static RegisterOperation[]? FindOrder(RegisterOperation[] operations)
     {
         if (BlocksOf(operations) is not { } blocks) { return null; }
@@ -31,7 +35,7 @@ internal static class Zones
             if (around >= 0 && backward.LeastReturn < forward[around].GreatestCall) { return null; }
         }
 
-        // The lower end of each zone orders them; at equal ends a backward zone comes first.
+        // Sort the zones by their start. On a tie, a backward zone comes first.
         return [.. blocks
             .OrderBy(b => Math.Min(b.LeastReturn, b.GreatestCall))
             .ThenBy(b => b.LeastReturn < b.GreatestCall)
@@ -44,19 +48,21 @@ internal static class Zones
         var swaps = new Dictionary<int, RegisterOperation>();
         foreach (RegisterOperation swap in operations.Where(o => o.Kind == RegisterKind.Swap))
         {
-            if (!swaps.TryAdd(swap.Seen, swap)) { return null; } // Two replaced the same value.
+            if (!swaps.TryAdd(swap.Seen, swap)) { return null; } // Two swaps replaced the same value.
         }
 
         var blocks = new List<Block>();
         int placed = 0;
-        if (!Add(new Block { LeastReturn = -1 }, RegisterOperation.Nothing)) { return null; } // As if nothing had been written before all.
+
+        // The initial empty value counts as written before all operations.
+        if (!Add(new Block { LeastReturn = -1 }, RegisterOperation.Nothing)) { return null; }
         foreach (RegisterOperation write in operations.Where(o => o.Kind == RegisterKind.Write))
         {
             var block = new Block();
             if (!block.Append([write]) || !Add(block, write.Value)) { return null; }
         }
 
-        // What is left over saw a value that nobody set, or swaps that wait for each other.
+        // Any remaining operation observed a value that was never written, or belongs to a cycle of swaps.
         return placed == operations.Length ? blocks : null;
 
         bool Add(Block block, int value)
@@ -69,7 +75,7 @@ internal static class Zones
                 value = swap.Value;
             }
 
-            if (block.Operations.Count == 0) { return true; } // Nobody saw the register empty.
+            if (block.Operations.Count == 0) { return true; } // No operation observed the empty register.
             placed += block.Operations.Count;
             blocks.Add(block);
             return true;
@@ -97,7 +103,8 @@ internal static class Zones
 
         public long GreatestCall { get; private set; } = -1;
 
-        // Each stage comes after all before it; false if one of it had returned before one of them was asked.
+        // Appends operations that must follow all earlier ones in the block. Returns false if one of them returned
+        // before an earlier one was called.
         public bool Append(IEnumerable<RegisterOperation> stage)
         {
             long callsBefore = GreatestCall;

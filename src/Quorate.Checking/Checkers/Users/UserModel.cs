@@ -1,13 +1,15 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Permissions that come and go. A key is one user's right to one group of keys. <c>allow</c> and <c>forbid</c>, of one administrator, one at a time;
-/// <c>write</c> one value, each once in a history; <c>look</c>; and <c>final</c> -> [[value, revision]..]: all writes that took effect.
+/// The model of granted and revoked permissions. An operation's key names one user's permission for one group of keys.
+/// One administrator issues <c>allow</c> and <c>forbid</c> sequentially. <c>write</c> stores a unique value, and
+/// <c>look</c> reads. <c>final</c> returns the value and revision of every write that took effect.
 /// </summary>
 /// <remarks>
-/// What tells is the store's own order: <c>forbid</c> is answered with a revision made after it was acknowledged, <c>allow</c> is asked with one made
-/// before. A write between the two was applied while its user certainly had no right, whatever its client heard and whenever it had been sent. Reads
-/// have no revision of their own, so there real time tells. <c>denied</c> in the answer of a write or look that failed: it was refused for want of the right.
+/// The check uses the store's revision order. The response of <c>forbid</c> has a revision created after the revocation
+/// was acknowledged, and the request of <c>allow</c> has one created before the grant. A write between the two was
+/// applied without permission, whatever response its client received and whenever it was sent. Reads have no revision,
+/// so they are checked by real time. The flag <c>denied</c> marks a write or look that failed for lack of permission.
 /// </remarks>
 internal sealed class UserModel : IModel
 {

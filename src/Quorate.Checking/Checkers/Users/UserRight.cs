@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Quorate.Checking.Checkers;
 
-/// <summary>What happened to one user's right to one group of keys, and what the user did with it.</summary>
+/// <summary>The history of one user's permission for one group of keys, and of the operations that needed it.</summary>
 internal sealed class UserRight
 {
     private readonly string _name;
@@ -30,10 +30,10 @@ internal sealed class UserRight
         }
     }
 
-    /// <summary>Spans in which the user certainly had no right.</summary>
+    /// <summary>The number of acknowledged revocations.</summary>
     public int Revocations => _changes.Count(static change => change is { Function: "forbid", Outcome: HistoryOutcome.Ok });
 
-    /// <summary>Operations that were refused for want of the right.</summary>
+    /// <summary>The number of operations that were denied for lack of permission.</summary>
     public int Denials => _looks.Concat(_writes.Values).Count(IsDenied);
 
     public void Check(Findings findings)
@@ -78,7 +78,8 @@ internal sealed class UserRight
         }
     }
 
-    // A read is of a moment between question and answer.
+    // A read takes effect between its request and its response, so only a read entirely within the revocation is
+    // illegal.
     private void CheckLooks(HistoryOperation forbid, HistoryOperation? allow, Findings findings)
     {
         long until = allow?.Invoked ?? long.MaxValue;
@@ -99,7 +100,7 @@ internal sealed class UserRight
         }
     }
 
-    // One that failed for certain changed nothing.
+    // Skips failed changes, which had no effect.
     private HistoryOperation? Next(int after, string function) =>
         _changes.Skip(after + 1).FirstOrDefault(change => change.Function == function && change.Outcome != HistoryOutcome.Failed);
 
