@@ -22,7 +22,7 @@ public sealed record DiagramBar(string Row, string Label, long From, long To, in
 /// </summary>
 public static class TimeDiagram
 {
-    private const int MostFaults = 8;
+    private const int MaxFaults = 8;
 
     /// <summary>Draws the bars, then lists them with times and lines.</summary>
     /// <param name="bars">The operations. More than 26 are only listed, not drawn.</param>
@@ -76,7 +76,7 @@ public static class TimeDiagram
 
         if (faults.Length == 0) { return; }
         char[] marks = new string(' ', end + 1).ToCharArray();
-        foreach (HistoryEvent fault in faults.Take(MostFaults)) { marks[columns[fault.Time]] = '^'; }
+        foreach (HistoryEvent fault in faults.Take(MaxFaults)) { marks[columns[fault.Time]] = '^'; }
         text.Append("  ").Append("faults".PadRight(margin)).AppendLine(new string(marks).TrimEnd());
     }
 
@@ -93,7 +93,7 @@ public static class TimeDiagram
     {
         var times = new SortedSet<long>(bars.Select(bar => bar.From));
         times.UnionWith(bars.Where(bar => bar.To != long.MaxValue).Select(bar => bar.To));
-        times.UnionWith(faults.Take(MostFaults).Select(f => f.Time));
+        times.UnionWith(faults.Take(MaxFaults).Select(f => f.Time));
         var columns = new SortedDictionary<long, int>();
         int next = 0;
         foreach (long time in times)
@@ -126,11 +126,11 @@ public static class TimeDiagram
             text.AppendLine(CultureInfo.InvariantCulture, $"  {letter}{bar.Row} {bar.Label}  ({bar.From} us to {until}{line})");
         }
 
-        foreach (HistoryEvent fault in faults.Take(MostFaults))
+        foreach (HistoryEvent fault in faults.Take(MaxFaults))
         {
             text.AppendLine(CultureInfo.InvariantCulture, $"  ^  {fault.Function} {Values.TextOf(fault.Value)}  ({fault.Time} us)");
         }
 
-        if (faults.Length > MostFaults) { text.AppendLine(CultureInfo.InvariantCulture, $"  and {faults.Length - MostFaults} more faults"); }
+        if (faults.Length > MaxFaults) { text.AppendLine(CultureInfo.InvariantCulture, $"  and {faults.Length - MaxFaults} more faults"); }
     }
 }

@@ -123,7 +123,7 @@ public sealed partial class SimDisk
     /// Suspends event counting and fault injection until the result is disposed, so that a checker can read the disk.
     /// Calls must not nest.
     /// </summary>
-    public IDisposable Aside() => new Looking(this);
+    public IDisposable Aside() => new InspectionScope(this);
 
     /// <summary>The number of events that an injected fault or the quota has failed.</summary>
     public int Refusals { get; private set; }
@@ -170,7 +170,7 @@ public sealed partial class SimDisk
     {
         lock (_lock)
         {
-            Life++;
+            Incarnation++;
             _open.Clear();
             _down = false;
             CrashAtChange = null;
@@ -278,7 +278,7 @@ public sealed partial class SimDisk
     /// <param name="bit">As in <see cref="FlipBit"/>.</param>
     public void FlipCachedBit(string path, long bit)
     {
-        lock (_lock) { FileAt(path).TurnInCache(bit); }
+        lock (_lock) { FileAt(path).FlipInCache(bit); }
     }
 
     /// <summary>Replaces the disk with an empty one. Open handles become invalid.</summary>
@@ -290,7 +290,7 @@ public sealed partial class SimDisk
             _root.Now.Clear();
             _root.Durable.Clear();
             _open.Clear();
-            Life++;
+            Incarnation++;
         }
     }
 
@@ -306,7 +306,7 @@ public sealed partial class SimDisk
         }
     }
 
-    internal int Life { get; private set; }
+    internal int Incarnation { get; private set; }
 
     internal static bool Roll(Prng random, int percent) => percent switch
     {
@@ -315,9 +315,9 @@ public sealed partial class SimDisk
         _ => random.Chance(percent, 100),
     };
 
-    internal void FailIfDead(int life)
+    internal void FailIfStale(int incarnation)
     {
-        if (life != Life) { throw new SimCrashException("this handle was opened before the crash"); }
+        if (incarnation != Incarnation) { throw new SimCrashException("this handle was opened before the crash"); }
     }
 
     /// <summary>Returns the paths of all files, in ordinal order. It is not an I/O event.</summary>
@@ -392,11 +392,11 @@ public sealed partial class SimDisk
         throw new SimCrashException($"power cut in change {Changes}");
     }
 
-    private sealed class Looking : IDisposable
+    private sealed class InspectionScope : IDisposable
     {
         private readonly SimDisk _disk;
 
-        public Looking(SimDisk disk)
+        public InspectionScope(SimDisk disk)
         {
             _disk = disk;
             disk._isAside = true;

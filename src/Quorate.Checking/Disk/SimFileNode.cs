@@ -21,7 +21,7 @@ internal sealed class SimFileNode : Inode
 
     public long Length { get; private set; }
 
-    private readonly SortedSet<long> _turnedInCache = []; // The bits that are flipped in the page cache only.
+    private readonly SortedSet<long> _flippedInCache = []; // The bits that are flipped in the page cache only.
 
     public int Read(long offset, Span<byte> buffer)
     {
@@ -36,7 +36,7 @@ internal sealed class SimFileNode : Inode
             done += part;
         }
 
-        foreach (long bit in _turnedInCache)
+        foreach (long bit in _flippedInCache)
         {
             long at = (bit / 8) - offset;
             if (at >= 0 && at < count) { buffer[(int)at] ^= (byte)(1 << (int)(bit % 8)); }
@@ -58,11 +58,11 @@ internal sealed class SimFileNode : Inode
         return bytes;
     }
 
-    public void TurnInCache(long bit) => _turnedInCache.Add(bit);
+    public void FlipInCache(long bit) => _flippedInCache.Add(bit);
 
     public void ForgetCached(long offset, long length)
     {
-        _turnedInCache.RemoveWhere(bit => bit / 8 >= offset && bit / 8 < offset + length);
+        _flippedInCache.RemoveWhere(bit => bit / 8 >= offset && bit / 8 < offset + length);
 
         // Data that a failed sync left only in the cache is dropped. Dirty pages stay.
         long end = Math.Min(_now.Count, (offset + length + PageBytes - 1) / PageBytes);

@@ -77,7 +77,7 @@ internal sealed record NameChange(SimDirectoryNode? From, string FromName, SimDi
 /// <summary>An open file of a <see cref="SimDisk"/>.</summary>
 internal sealed class SimFile(SimDisk disk, SimFileNode node, string path, bool writable) : IFile
 {
-    private readonly int _life = disk.Life;
+    private readonly int _incarnation = disk.Incarnation;
     private bool _closed;
 
     public string Path => path;
@@ -135,6 +135,6 @@ internal sealed class SimFile(SimDisk disk, SimFileNode node, string path, bool 
     private void Check()
     {
         ObjectDisposedException.ThrowIf(_closed, this);
-        disk.FailIfDead(_life);
+        disk.FailIfStale(_incarnation);
     }
 }

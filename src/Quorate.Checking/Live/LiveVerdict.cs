@@ -14,7 +14,7 @@ namespace Quorate.Checking.Live;
 public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
 {
     // About 100 MB. Older operations are discarded once they are checked.
-    private const int MostKept = 1_000_000;
+    private const int MaxKept = 1_000_000;
 
     private readonly Lock _judging = new();
     private readonly Lock _gate = new();
@@ -79,7 +79,7 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
             var operation = new LoadOperation(set, question, node, _processes[question.Client], now);
             set.Add(operation);
             _figures.Asked(question.Kind, now);
-            if (++_kept > MostKept) { Forget(); }
+            if (++_kept > MaxKept) { Forget(); }
             return operation;
         }
     }
@@ -232,7 +232,7 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
     // Discards the oldest key sets once they are settled. The newest two may still receive requests.
     private void Forget()
     {
-        while (_kept > MostKept && _sets.Count > 2 && _sets.First() is { Value.IsSettled: true } oldest)
+        while (_kept > MaxKept && _sets.Count > 2 && _sets.First() is { Value.IsSettled: true } oldest)
         {
             _kept -= oldest.Value.Count;
             _forgotten += oldest.Value.Judgement;

@@ -11,8 +11,8 @@ internal sealed class LoadFigures
 {
     private const long SpanMicros = 500_000;
     private const int Spans = 120;
-    private const long LeastGap = 300_000;
-    private const int MostGaps = 20;
+    private const long MinGap = 300_000;
+    private const int MaxGaps = 20;
 
     private readonly SortedDictionary<LoadKind, Counts> _kinds = [];
     private readonly SortedDictionary<long, SortedDictionary<string, int[]>> _spans = [];
@@ -66,7 +66,7 @@ internal sealed class LoadFigures
             Text(span.Key),
             (JsonNode?)new JsonObject(span.Value.Select(static node => KeyValuePair.Create(node.Key, (JsonNode?)new JsonArray([.. node.Value.Select(static n => (JsonNode)n)])))))));
         var gaps = new JsonObject(_gaps.Select(static gap => KeyValuePair.Create(Text(gap.Key), (JsonNode?)new JsonArray(Seconds(gap.Value.From), Seconds(gap.Value.To)))));
-        if (_waitingSince >= 0 && now - _waitingSince >= LeastGap) { gaps[Text(_lastGap + 1)] = new JsonArray(Seconds(_waitingSince)); }
+        if (_waitingSince >= 0 && now - _waitingSince >= MinGap) { gaps[Text(_lastGap + 1)] = new JsonArray(Seconds(_waitingSince)); }
         json["gaps"] = gaps;
         return json;
     }
@@ -76,10 +76,10 @@ internal sealed class LoadFigures
 
     private void EndGap(long now, long waitingSince)
     {
-        if (_waitingSince >= 0 && now - _waitingSince >= LeastGap)
+        if (_waitingSince >= 0 && now - _waitingSince >= MinGap)
         {
             _gaps.Add(++_lastGap, (_waitingSince, now));
-            _gaps.Remove(_lastGap - MostGaps);
+            _gaps.Remove(_lastGap - MaxGaps);
         }
 
         _waitingSince = waitingSince;

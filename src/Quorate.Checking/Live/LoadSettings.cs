@@ -9,8 +9,8 @@ public sealed record LoadSettings
     /// <summary>The value of <see cref="Ask"/> that allows any node.</summary>
     public const string AnyNode = "any";
 
-    private const int MostClients = 64;
-    private const int MostRate = 1000;
+    private const int MaxClients = 64;
+    private const int MaxRate = 1000;
 
     /// <summary>True while the clients send requests.</summary>
     public bool IsOn { get; init; }
@@ -67,17 +67,17 @@ public sealed record LoadSettings
                 case "on":
                     Wrong("true or false");
                     break;
-                case "clients" when IsWithin(MostClients, out int clients):
+                case "clients" when IsWithin(MaxClients, out int clients):
                     changed = changed with { Clients = clients };
                     break;
                 case "clients":
-                    Wrong($"a whole number from 1 to {MostClients}");
+                    Wrong($"a whole number from 1 to {MaxClients}");
                     break;
-                case "rate" when IsWithin(MostRate, out int rate):
+                case "rate" when IsWithin(MaxRate, out int rate):
                     changed = changed with { Rate = rate };
                     break;
                 case "rate":
-                    Wrong($"a whole number from 1 to {MostRate} (requests per second per client)");
+                    Wrong($"a whole number from 1 to {MaxRate} (requests per second per client)");
                     break;
                 case "reads" when IsText("linearizable") || IsText("eventual"):
                     changed = changed with { HasEventualReads = IsText("eventual") };
@@ -100,10 +100,10 @@ public sealed record LoadSettings
             }
 
             bool IsText(string text) => value.ValueKind == JsonValueKind.String && value.ValueEquals(text);
-            bool IsWithin(int most, out int number)
+            bool IsWithin(int max, out int number)
             {
                 number = 0;
-                return value.ValueKind == JsonValueKind.Number && value.TryGetInt32(out number) && number >= 1 && number <= most;
+                return value.ValueKind == JsonValueKind.Number && value.TryGetInt32(out number) && number >= 1 && number <= max;
             }
 
             void Wrong(string rule) => problems.Add($"load: '{member.Name}' is {Shortened(value.GetRawText())}; it must be {rule}.");

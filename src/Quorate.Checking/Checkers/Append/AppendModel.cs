@@ -53,7 +53,7 @@ internal sealed class AppendModel : IModel
         bool isStrict = level == ConsistencyLevel.StrictSerializable;
         Dependency all = Dependency.Write | Dependency.Read | Dependency.Anti | (isStrict ? Dependency.RealTime : Dependency.None);
         if (!new CycleSearch(graph, all, level == ConsistencyLevel.SnapshotIsolation).Cycles().Any()) { return; }
-        var told = new HashSet<int>();
+        var reported = new HashSet<int>();
         foreach (bool inTime in isStrict ? new[] { false, true } : [false])
         {
             foreach ((string name, Dependency kinds, bool isAdjacentForbidden, string means) in Stages)
@@ -63,8 +63,8 @@ internal sealed class AppendModel : IModel
                 foreach (DependencyEdge[] cycle in new CycleSearch(graph, used, isAdjacentForbidden).Cycles())
                 {
                     int[] members = [.. cycle.Select(e => e.From).Where(graph.IsTransaction)];
-                    if (members.Any(told.Contains)) { continue; }
-                    told.UnionWith(members);
+                    if (members.Any(reported.Contains)) { continue; }
+                    reported.UnionWith(members);
                     bool isNonAdjacent = name == "G-single" && cycle.Count(e => e.Kind == Dependency.Anti) > 1;
                     string rule = (isNonAdjacent ? "G-nonadjacent" : name) + (inTime ? "-realtime" : "");
                     string after = inTime ? ", given which had ended before which began" : "";

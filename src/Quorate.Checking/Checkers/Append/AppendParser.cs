@@ -25,14 +25,14 @@ internal sealed class AppendParser
         var transaction = new Transaction(operation);
         Transactions.Add(transaction);
         bool isAnswered = operation.Outcome == HistoryOutcome.Ok;
-        HistoryEvent told = isAnswered ? operation.Completion! : operation.Invoke;
+        HistoryEvent line = isAnswered ? operation.Completion! : operation.Invoke;
         var state = new Dictionary<AppendList, Known>();
-        foreach ((bool isAppend, string key, JsonElement value) in StepsOf(told))
+        foreach ((bool isAppend, string key, JsonElement value) in StepsOf(line))
         {
             if (!_lists.TryGetValue(key, out AppendList? list)) { _lists.Add(key, list = new AppendList(key)); }
             if (!state.TryGetValue(list, out Known? known)) { state.Add(list, known = new Known()); }
-            if (isAppend) { TakeAppend(transaction, list, known, value, told); }
-            else if (isAnswered) { TakeRead(transaction, list, known, value, told); }
+            if (isAppend) { TakeAppend(transaction, list, known, value, line); }
+            else if (isAnswered) { TakeRead(transaction, list, known, value, line); }
         }
     }
 
@@ -54,38 +54,38 @@ internal sealed class AppendParser
         return values.Length <= 6 ? $"[{string.Join(' ', values)}]" : $"[.. {values.Length - 5} .. {string.Join(' ', values[^5..])}]";
     }
 
-    private static IEnumerable<(bool IsAppend, string Key, JsonElement Value)> StepsOf(HistoryEvent told)
+    private static IEnumerable<(bool IsAppend, string Key, JsonElement Value)> StepsOf(HistoryEvent line)
     {
-        if (told.Value.ValueKind != JsonValueKind.Array) { throw Bad(told); }
-        foreach (JsonElement step in told.Value.EnumerateArray())
+        if (line.Value.ValueKind != JsonValueKind.Array) { throw Bad(line); }
+        foreach (JsonElement step in line.Value.EnumerateArray())
         {
-            if (step.ValueKind != JsonValueKind.Array || step.GetArrayLength() != 3 || step[0].ValueKind != JsonValueKind.String) { throw Bad(told); }
+            if (step.ValueKind != JsonValueKind.Array || step.GetArrayLength() != 3 || step[0].ValueKind != JsonValueKind.String) { throw Bad(line); }
             string key = step[1].ValueKind switch
             {
                 JsonValueKind.String => step[1].GetString()!,
                 JsonValueKind.Number => step[1].GetRawText(),
-                _ => throw Bad(told),
+                _ => throw Bad(line),
             };
             yield return step[0].GetString() switch
             {
                 "append" => (true, key, step[2]),
                 "r" => (false, key, step[2]),
-                _ => throw Bad(told),
+                _ => throw Bad(line),
             };
         }
     }
 
-    private static HistoryException Bad(HistoryEvent told) => new(
-        told.Line, "the \"value\" of txn must be a list of steps, each [\"append\", key, value] or [\"r\", key, null], in the answer [\"r\", key, [values]].");
+    private static HistoryException Bad(HistoryEvent line) => new(
+        line.Line, "the \"value\" of txn must be a list of steps, each [\"append\", key, value] or [\"r\", key, null], in the answer [\"r\", key, [values]].");
 
-    private static void TakeAppend(Transaction transaction, AppendList list, Known known, JsonElement value, HistoryEvent told)
+    private static void TakeAppend(Transaction transaction, AppendList list, Known known, JsonElement value, HistoryEvent line)
     {
-        string text = Values.TextOf(value) ?? throw new HistoryException(told.Line, "null cannot be appended.");
+        string text = Values.TextOf(value) ?? throw new HistoryException(line.Line, "null cannot be appended.");
         var append = new ListAppend(transaction, list, text);
         if (!list.Appends.TryAdd(text, append))
         {
             throw new HistoryException(
-                told.Line,
+                line.Line,
                 $"{text} is appended to {list.Name} a second time{Values.At(list.Appends[text].By.Source.Invoke)}; give every append to a list a value of its own.");
         }
 
@@ -95,13 +95,13 @@ internal sealed class AppendParser
         transaction.Appends.Add(append);
     }
 
-    private void TakeRead(Transaction transaction, AppendList list, Known known, JsonElement value, HistoryEvent told)
+    private void TakeRead(Transaction transaction, AppendList list, Known known, JsonElement value, HistoryEvent line)
     {
         string[] seen = value.ValueKind switch
         {
             JsonValueKind.Null => [], // A list without any append yet.
-            JsonValueKind.Array => [.. value.EnumerateArray().Select(v => Values.TextOf(v) ?? throw Bad(told))],
-            _ => throw Bad(told),
+            JsonValueKind.Array => [.. value.EnumerateArray().Select(v => Values.TextOf(v) ?? throw Bad(line))],
+            _ => throw Bad(line),
         };
         int others = seen.Length - known.Own.Count;
         bool endsInOwn = others >= 0 && seen.AsSpan(others).SequenceEqual(known.Own.ToArray());

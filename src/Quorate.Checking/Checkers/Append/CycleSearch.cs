@@ -28,10 +28,10 @@ internal sealed class CycleSearch
     /// <summary>Returns the edges of one short cycle from each strongly connected component.</summary>
     public IEnumerable<DependencyEdge[]> Cycles()
     {
-        foreach (int[] part in Parts())
+        foreach (int[] part in Components())
         {
             DependencyEdge[]? best = null;
-            foreach (int state in part.Where(s => _graph.IsTransaction(s >> 1)).OrderByDescending(BackInTime).Take(MostStarts))
+            foreach (int state in part.Where(s => _graph.IsTransaction(s >> 1)).OrderByDescending(BackInTime).Take(MaxStarts))
             {
                 DependencyEdge[] cycle = ShortestFrom(state);
                 if (best is null || Length(cycle) < Length(best)) { best = cycle; }
@@ -42,20 +42,20 @@ internal sealed class CycleSearch
     }
 
     // Even in a large component, a few start nodes yield a readable cycle if they are near the anomaly.
-    private const int MostStarts = 8;
+    private const int MaxStarts = 8;
 
     // Most edges point forward in time. Every cycle has one that does not, and the edge that points back furthest is
     // the likely cause.
     private long BackInTime(int state)
     {
-        long most = long.MinValue;
+        long max = long.MinValue;
         foreach (DependencyEdge edge in _graph.From(state >> 1))
         {
             if (!Follow(state, edge, out int to) || _component[to] != _component[state] || !_graph.IsTransaction(edge.To)) { continue; }
-            most = Math.Max(most, _graph.Transactions[edge.From].Source.Invoked - _graph.Transactions[edge.To].Source.Invoked);
+            max = Math.Max(max, _graph.Transactions[edge.From].Source.Invoked - _graph.Transactions[edge.To].Source.Invoked);
         }
 
-        return most;
+        return max;
     }
 
     private int Length(DependencyEdge[] cycle) => cycle.Count(e => _graph.IsTransaction(e.From));
@@ -73,7 +73,7 @@ internal sealed class CycleSearch
 
     // Tarjan's strongly connected components, without recursion. The graph has no self-loops, so a component of one
     // state has no cycle.
-    private List<int[]> Parts()
+    private List<int[]> Components()
     {
         int count = _component.Length;
         int[] order = new int[count];

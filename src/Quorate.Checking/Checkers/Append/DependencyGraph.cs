@@ -90,7 +90,7 @@ internal sealed class DependencyGraph
                 // The transaction read the whole order and then appended, so its append is the next version. Two such
                 // transactions are a lost update, which is already reported, so a few edges suffice. The auxiliary node
                 // is not used, because it would create a cycle from the transaction to itself.
-                foreach (ListAppend unseen in list.Unseen.Where(a => a.By != read.By).Take(haveRivals ? MostDirect : int.MaxValue))
+                foreach (ListAppend unseen in list.Unseen.Where(a => a.By != read.By).Take(haveRivals ? MaxDirectEdges : int.MaxValue))
                 {
                     Add(read.By, unseen.By, haveRivals ? Dependency.Anti : Dependency.Write, unseen);
                 }
@@ -108,7 +108,7 @@ internal sealed class DependencyGraph
         }
     }
 
-    private const int MostDirect = 64;
+    private const int MaxDirectEdges = 64;
 
     private void Add(Transaction from, Transaction to, Dependency kind, ListAppend append)
     {

@@ -17,12 +17,12 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
     /// <summary>Checks the keys, versions, count and <c>more</c> flag of a range response.</summary>
     public void CheckRange(EtcdOperation by, EtcdRequest.Range range, EtcdResponse.Range answer, long revision)
     {
-        (long least, long most) = (0, 0);
+        (long min, long max) = (0, 0);
         if (range.CountOnly)
         {
             if (answer.Kvs.Length > 0) { findings.Add("wrong keys", "A range that asked for a count only was answered with keys.", by); }
             (int from, int to) = range.Span.Among(table.Keys);
-            Count(from, to, ref least, ref most);
+            Count(from, to, ref min, ref max);
         }
         else
         {
@@ -33,22 +33,22 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
             }
 
             if (!CheckKeys(by, range.Span, answer.Kvs, range.Limit, revision, out int rest, out int end)) { return; }
-            (least, most) = (answer.Kvs.Length, answer.Kvs.Length);
-            Count(rest, end, ref least, ref most);
+            (min, max) = (answer.Kvs.Length, answer.Kvs.Length);
+            Count(rest, end, ref min, ref max);
         }
 
-        if (answer.Count >= 0 && (answer.Count < least || answer.Count > most))
+        if (answer.Count >= 0 && (answer.Count < min || answer.Count > max))
         {
             findings.Add(
                 "wrong count",
-                $"A range at revision {revision} counted {answer.Count} keys; there were {(least == most ? $"{least}" : $"{least} to {most}")}.",
+                $"A range at revision {revision} counted {answer.Count} keys; there were {(min == max ? $"{min}" : $"{min} to {max}")}.",
                 by);
         }
-        else if (answer.More is { } more && !range.CountOnly && (more ? most <= answer.Kvs.Length : least > answer.Kvs.Length))
+        else if (answer.More is { } more && !range.CountOnly && (more ? max <= answer.Kvs.Length : min > answer.Kvs.Length))
         {
             findings.Add(
                 "wrong more",
-                $"A range at revision {revision} gave {answer.Kvs.Length} keys and said that there are {(more ? "" : "no ")}more; there were {least} in all.",
+                $"A range at revision {revision} gave {answer.Kvs.Length} keys and said that there are {(more ? "" : "no ")}more; there were {min} in all.",
                 by);
         }
     }
@@ -56,14 +56,14 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
     /// <summary>Checks the count and the previous versions in a delete response.</summary>
     public void CheckDelete(EtcdOperation by, EtcdRequest.Delete delete, EtcdResponse.Delete answer)
     {
-        (long least, long most) = (0, 0);
+        (long min, long max) = (0, 0);
         (int from, int to) = delete.Span.Among(table.Keys);
-        Count(from, to, ref least, ref most);
-        if (answer.Deleted < least || answer.Deleted > most)
+        Count(from, to, ref min, ref max);
+        if (answer.Deleted < min || answer.Deleted > max)
         {
             findings.Add(
                 "wrong delete count",
-                $"A delete says that it deleted {answer.Deleted} keys; there were {(least == most ? $"{least}" : $"{least} to {most}")}.",
+                $"A delete says that it deleted {answer.Deleted} keys; there were {(min == max ? $"{min}" : $"{min} to {max}")}.",
                 [by, .. Makers(from, to)]);
         }
         else if (delete.PrevKv && answer.Prevs is { } prevs && CheckKeys(by, delete.Span, prevs, limit: 0, by.Revision, out _, out _)
@@ -81,7 +81,7 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
             findings.Add("wrong keys", $"A put of {table.Keys[key]} returned {prev.Key} as the previous version.", by);
         }
         else if (prev is not null) { CheckVersion(by, key, prev, by.Revision); }
-        else if (table.IsThere(key)) { AccuseMissing(by, key, by.Revision - 1); }
+        else if (table.IsThere(key)) { ReportMissing(by, key, by.Revision - 1); }
     }
 
     /// <summary>
@@ -126,7 +126,7 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
     }
 
     /// <summary>Reports that the observed effects of an unanswered transaction belong to the wrong branch.</summary>
-    public void AccuseBranch(EtcdOperation by, long revision, bool holds, EtcdOperation seenBy) => findings.Add(
+    public void ReportBranch(EtcdOperation by, long revision, bool holds, EtcdOperation seenBy) => findings.Add(
         "wrong branch",
         $"A transaction without an answer was seen to have made revision {revision}. Its conditions {(holds ? "held" : "did not hold")} in the "
         + "store just before, but what was seen is of the list for the other case.",
@@ -150,7 +150,7 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
             else if (table.IsThere(rest))
             {
                 if (next < kvs.Length && !IsInOrder(by, span, kvs)) { return false; }
-                AccuseMissing(by, rest, revision);
+                ReportMissing(by, rest, revision);
                 return false;
             }
         }
@@ -209,18 +209,18 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
         return false;
     }
 
-    private void AccuseMissing(EtcdOperation by, int key, long revision) => findings.Add(
+    private void ReportMissing(EtcdOperation by, int key, long revision) => findings.Add(
         "missing key",
         $"{table.Keys[key]} was not in the store at revision {revision}, but revision {table[key].Since} had set it and nothing had deleted it.",
         table[key].By,
         by);
 
-    private void Count(int from, int to, ref long least, ref long most)
+    private void Count(int from, int to, ref long min, ref long max)
     {
         for (int key = from; key < to; key++)
         {
-            if (table.IsThere(key)) { least++; }
-            if (table.MayBeThere(key)) { most++; }
+            if (table.IsThere(key)) { min++; }
+            if (table.MayBeThere(key)) { max++; }
         }
     }
 

@@ -17,7 +17,7 @@ internal sealed class RevisionOrder
 
     private readonly Findings _findings;
     private readonly EtcdOperation[] _byRevision;
-    private readonly EtcdOperation[] _firstToTell;
+    private readonly EtcdOperation[] _firstObserver;
 
     /// <param name="operations">All operations of the history.</param>
     /// <param name="findings">Receives the violations.</param>
@@ -31,11 +31,11 @@ internal sealed class RevisionOrder
 
         Writes = [.. operations.Where(o => o.Wrote).OrderBy(o => o.Revision).ThenBy(o => o.Invoked)];
         _byRevision = [.. operations.Where(o => o.Revision > 0).OrderBy(o => o.Revision)];
-        _firstToTell = new EtcdOperation[_byRevision.Length];
+        _firstObserver = new EtcdOperation[_byRevision.Length];
         for (int i = _byRevision.Length - 1; i >= 0; i--)
         {
-            EtcdOperation? later = i + 1 < _byRevision.Length ? _firstToTell[i + 1] : null;
-            _firstToTell[i] = later is null || _byRevision[i].Returned < later.Returned ? _byRevision[i] : later;
+            EtcdOperation? later = i + 1 < _byRevision.Length ? _firstObserver[i + 1] : null;
+            _firstObserver[i] = later is null || _byRevision[i].Returned < later.Returned ? _byRevision[i] : later;
         }
     }
 
@@ -49,7 +49,7 @@ internal sealed class RevisionOrder
     /// Returns the time at which a client first observed this revision or a higher one, or <see cref="long.MaxValue"/>
     /// if none did.
     /// </summary>
-    public long Deadline(long revision) => FirstToTell(revision)?.Returned ?? long.MaxValue;
+    public long Deadline(long revision) => FirstObserver(revision)?.Returned ?? long.MaxValue;
 
     /// <summary>Runs the checks and fills <see cref="Gaps"/>.</summary>
     /// <param name="unanswered">The request times of the writes with an unknown outcome.</param>
@@ -99,7 +99,7 @@ internal sealed class RevisionOrder
                         "revision nobody made",
                         $"Revision {gap} or a greater one was heard of at {deadline}, but by then no change had been asked for that could be "
                         + $"number {gap}: {Gaps.Count} revisions up to it have no answered change, and {eligible} unanswered changes had been asked.",
-                        FirstToTell(gap));
+                        FirstObserver(gap));
                     return;
                 }
             }
@@ -144,7 +144,7 @@ internal sealed class RevisionOrder
         }
     }
 
-    private EtcdOperation? FirstToTell(long revision)
+    private EtcdOperation? FirstObserver(long revision)
     {
         int low = 0;
         int high = _byRevision.Length;
@@ -154,6 +154,6 @@ internal sealed class RevisionOrder
             if (_byRevision[middle].Revision < revision) { low = middle + 1; } else { high = middle; }
         }
 
-        return low < _firstToTell.Length ? _firstToTell[low] : null;
+        return low < _firstObserver.Length ? _firstObserver[low] : null;
     }
 }

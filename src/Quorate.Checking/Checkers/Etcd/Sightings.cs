@@ -48,7 +48,7 @@ internal sealed class Sightings
             IEnumerable<UnknownWrite> pool = put is null ? unknown : putters[(first, put.Kv!.Value!)];
             long deadline = order.Deadline(gap);
             List<UnknownWrite> able = [.. pool.Where(u => u.Invoked <= deadline && seen.All(s => CanHaveDone(u, s.Key, s.Value)))];
-            if (able.Count == 0) { Accuse(gap, seen, findings); }
+            if (able.Count == 0) { Report(gap, seen, findings); }
             candidates.Add(gap, able);
         }
 
@@ -62,7 +62,7 @@ internal sealed class Sightings
                 candidates.Remove(gap);
                 if (maker.Revision != 0)
                 {
-                    Accuse(gap, _byRevision[gap], findings);
+                    Report(gap, _byRevision[gap], findings);
                     continue;
                 }
 
@@ -71,14 +71,14 @@ internal sealed class Sightings
             }
 
             foreach (List<UnknownWrite> able in candidates.Values) { able.RemoveAll(u => u.Revision != 0); }
-            foreach ((long gap, List<UnknownWrite> able) in candidates.Where(c => c.Value.Count == 0)) { Accuse(gap, _byRevision[gap], findings); }
+            foreach ((long gap, List<UnknownWrite> able) in candidates.Where(c => c.Value.Count == 0)) { Report(gap, _byRevision[gap], findings); }
         }
     }
 
     private static bool CanHaveDone(UnknownWrite write, string key, Sighting seen) =>
         (seen.Kv is null || write.MayPut(key, seen.Kv.Value)) && ((seen.Kv is not null && !seen.IsBoth) || write.MayDelete(key));
 
-    private static void Accuse(long gap, SortedDictionary<string, Sighting> seen, Findings findings) => findings.Add(
+    private static void Report(long gap, SortedDictionary<string, Sighting> seen, Findings findings) => findings.Add(
         "change nobody asked for",
         $"Revision {gap} was seen to have " + string.Join(" and ", seen.Take(3).Select(s =>
             s.Value.Kv is null ? $"deleted {s.Key}" : $"set {s.Key} to {s.Value.Kv.Value ?? "a value"}"))

@@ -129,7 +129,7 @@ internal sealed class StoreReplay
                 bool? holds = _rules.Holds(txn);
                 bool couldThen = CanHaveDone(txn.Success, seen);
                 bool couldElse = CanHaveDone(txn.Failure, seen);
-                if (holds is { } result && !(result ? couldThen : couldElse)) { _rules.AccuseBranch(operation, gap, result, seen.Values.First().By); }
+                if (holds is { } result && !(result ? couldThen : couldElse)) { _rules.ReportBranch(operation, gap, result, seen.Values.First().By); }
                 EtcdRequest[]? taken = holds is { } known ? Taken(txn, known) : couldThen == couldElse ? null : Taken(txn, couldThen);
                 if (taken is null || taken.Any(t => t is EtcdRequest.Txn)) { ShowPartOf(operation.Request, gap, seen, operation); }
                 else { RunUnanswered(taken, gap, operation); }

@@ -111,7 +111,7 @@ internal sealed class WatchRules
                 {
                     if (revision < last)
                     {
-                        return Accuse(
+                        return Report(
                             "bookmarkable",
                             $"it received a progress notice for revision {revision} after an event of revision {last}",
                             previous, by);
@@ -125,13 +125,13 @@ internal sealed class WatchRules
                 long told = events[0].Kv.Mod;
                 if (told < last)
                 {
-                    return Accuse("ordered", $"it received revision {told} after revision {last}", previous, by);
+                    return Report("ordered", $"it received revision {told} after revision {last}", previous, by);
                 }
 
-                if (told == last) { return Accuse("atomic", $"the events of revision {told} came in more than one response", previous, by); }
+                if (told == last) { return Report("atomic", $"the events of revision {told} came in more than one response", previous, by); }
                 if (told <= noticed)
                 {
-                    return Accuse(
+                    return Report(
                         "bookmarkable", $"it received revision {told} after a progress notice for revision {noticed}",
                         notice, by);
                 }
@@ -148,12 +148,12 @@ internal sealed class WatchRules
             {
                 if (!request.Span.Contains(e.Kv.Key) || (e.IsPut ? request.NoPut : request.NoDelete))
                 {
-                    return Accuse("filter", $"it received \"{e}\", which it did not request", by);
+                    return Report("filter", $"it received \"{e}\", which it did not request", by);
                 }
 
                 if (!seen.Add((e.Kv.Key, e.Kv.Mod, e.IsPut)) && changes.Count(c => c.Revision == e.Kv.Mod && c.Key == e.Kv.Key && c.IsPut == e.IsPut) < 2)
                 {
-                    return Accuse("unique", $"it received an event twice: {e}", previous, by);
+                    return Report("unique", $"it received an event twice: {e}", previous, by);
                 }
             }
 
@@ -171,7 +171,7 @@ internal sealed class WatchRules
         {
             if (revision < _from)
             {
-                return Accuse("resumable", $"it starts at revision {_from}, but received revision {revision}", by);
+                return Report("resumable", $"it starts at revision {_from}, but received revision {revision}", by);
             }
 
             if (_from == 0) { _from = revision; }
@@ -188,7 +188,7 @@ internal sealed class WatchRules
                 Change change = changes[_next];
                 if (_from > 0 && change.Revision >= _from && change.IsCertain)
                 {
-                    return Accuse(rule, $"{Name(change)} was not delivered. {what}", change.After.By, operation);
+                    return Report(rule, $"{Name(change)} was not delivered. {what}", change.After.By, operation);
                 }
             }
 
@@ -206,7 +206,7 @@ internal sealed class WatchRules
                 Change? change = Array.Find(made, c => c.Key == e.Kv.Key && c.IsPut == e.IsPut);
                 if (change is null)
                 {
-                    return Accuse(
+                    return Report(
                         "event nobody made", $"it received \"{e}\", but revision {revision} made no such change",
                         operation);
                 }
@@ -214,14 +214,14 @@ internal sealed class WatchRules
                 if (e.IsPut && change.After.Differs(e.Kv) is { } difference)
                 {
                     string rule = (e.Kv.Version == 1) != (e.Kv.Create == e.Kv.Mod) ? "isCreate" : "wrong version";
-                    return Accuse(rule, $"an event of revision {revision} shows {e.Kv.Key} with {difference}", change.After.By, operation);
+                    return Report(rule, $"an event of revision {revision} shows {e.Kv.Key} with {difference}", change.After.By, operation);
                 }
 
                 if (request.PrevKv && !ComparePrevious(operation, change, e)) { return false; }
             }
 
             Change? left = Array.Find(made, c => c.IsCertain && !events.Any(e => e.Kv.Key == c.Key && e.IsPut == c.IsPut));
-            return left is null || Accuse(
+            return left is null || Report(
                 "atomic", $"{Name(left)} was not delivered with the other changes of its revision",
                 left.After.By, operation);
         }
@@ -232,7 +232,7 @@ internal sealed class WatchRules
             if (e.Prev is null)
             {
                 return !before.IsPresent || compacted >= change.Revision
-                    || Accuse("prevKV", $"{e} came without the version before, which was of revision {before.Since}", before.By, operation);
+                    || Report("prevKV", $"{e} came without the version before, which was of revision {before.Since}", before.By, operation);
             }
 
             string? problem = !before.IsPresent ? "although there was none"
@@ -240,12 +240,12 @@ internal sealed class WatchRules
                 : e.Prev.Mod != before.Since ? $"but it was that of revision {before.Since}"
                 : before.Differs(e.Prev) is { } difference ? $"which has {difference}"
                 : null;
-            return problem is null || Accuse("prevKV", $"{e} came with {e.Prev} as the version before, {problem}", before.By, change.After.By, operation);
+            return problem is null || Report("prevKV", $"{e} came with {e.Prev} as the version before, {problem}", before.By, change.After.By, operation);
         }
 
         private static string Name(Change change) => $"revision {change.Revision}, {(change.IsPut ? "a put" : "the deletion")} of {change.Key},";
 
-        private bool Accuse(string rule, string what, params ReadOnlySpan<EtcdOperation?> operations)
+        private bool Report(string rule, string what, params ReadOnlySpan<EtcdOperation?> operations)
         {
             findings.Add($"watch: {rule}", $"A watch of {request.Span} broke the rule \"{rule}\": {what}.", [opened, .. operations]);
             return false;

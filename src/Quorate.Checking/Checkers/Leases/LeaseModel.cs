@@ -48,7 +48,7 @@ internal sealed class LeaseModel : IModel
         switch (operation.Function)
         {
             case "grant":
-                state.Least = new JsonMembers(operation.Invoke.Line, operation.Invoke.Json).Number("least", 0);
+                state.MinLifetime = new JsonMembers(operation.Invoke.Line, operation.Invoke.Json).Number("least", 0);
                 if (isOk)
                 {
                     state.WasThere = true;
@@ -123,7 +123,7 @@ internal sealed class LeaseModel : IModel
 
     private sealed class State
     {
-        public long Least { get; set; }
+        public long MinLifetime { get; set; }
 
         public long Keys { get; set; }
 
@@ -142,8 +142,8 @@ internal sealed class LeaseModel : IModel
 
         public void Extend(HistoryOperation by)
         {
-            if (by.Invoked + Least < Until) { return; }
-            Until = by.Invoked + Least;
+            if (by.Invoked + MinLifetime < Until) { return; }
+            Until = by.Invoked + MinLifetime;
             Extended = by;
         }
     }

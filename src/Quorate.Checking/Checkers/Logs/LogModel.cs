@@ -80,7 +80,7 @@ internal sealed class LogPartition(string name, Findings findings)
     /// <summary>
     /// Returns, for each value, the first operation that confirmed it: its acknowledged send, or a read.
     /// </summary>
-    public Dictionary<string, HistoryOperation> FirstTold()
+    public Dictionary<string, HistoryOperation> FirstConfirmations()
     {
         var first = new Dictionary<string, HistoryOperation>();
         IEnumerable<(HistoryOperation Operation, string Value)> told = _acknowledged.Select(static send => (send.Operation, send.Value))

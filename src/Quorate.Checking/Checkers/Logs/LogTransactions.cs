@@ -15,27 +15,28 @@ internal static class LogTransactions
     {
         ImmutableArray<Part> parts = [.. partitions.SelectMany(static partition =>
         {
-            Dictionary<string, HistoryOperation> told = partition.FirstTold();
+            Dictionary<string, HistoryOperation> told = partition.FirstConfirmations();
             return partition.Sends.Where(static send => Values.TextOf(send.Value.Invoke.Member("txn")) is not null)
                 .Select(send => new Part(partition, send.Key, send.Value, told.GetValueOrDefault(send.Key)));
         })];
         var drains = partitions.ToDictionary(static partition => partition, static partition => partition.Drains.ToArray());
         foreach (IGrouping<string, Part> transaction in parts.GroupBy(static part => Values.TextOf(part.Send.Invoke.Member("txn"))!))
         {
-            if (transaction.Where(static part => part.Told is not null).MinBy(static part => part.Told!.Returned) is not { } first) { continue; }
+            if (transaction.Where(static part => part.Confirmation is not null).MinBy(static part => part.Confirmation!.Returned) is not { } first) { continue; }
             foreach (Part part in transaction)
             {
-                (HistoryOperation? drain, _) = Array.Find(drains[part.Partition], drain => drain.Operation.Invoked > first.Told!.Returned && !drain.Values.Contains(part.Value));
+                (HistoryOperation? drain, _) = Array.Find(drains[part.Partition], drain => drain.Operation.Invoked > first.Confirmation!.Returned && !drain.Values.Contains(part.Value));
                 if (drain is null) { continue; }
                 findings.Add(
                     "torn transaction",
                     $"{first.Value} in the log {first.Partition.Name} and {part.Value} in the log {part.Partition.Name} are of one transaction, and only the first is there.",
-                    LogPartition.Shown(first.Told!),
+                    LogPartition.Shown(first.Confirmation!),
                     LogPartition.Shown(part.Send),
                     LogPartition.Shown(drain));
             }
         }
     }
 
-    private sealed record Part(LogPartition Partition, string Value, HistoryOperation Send, HistoryOperation? Told);
+    private sealed record Part(
+        LogPartition Partition, string Value, HistoryOperation Send, HistoryOperation? Confirmation);
 }

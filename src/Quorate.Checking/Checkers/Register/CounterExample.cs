@@ -127,7 +127,7 @@ internal sealed class CounterExample
     {
         var blocks = new List<HashSet<RegisterOperation>>();
         var done = new HashSet<RegisterOperation>(ReferenceEqualityComparer.Instance);
-        ILookup<int, RegisterOperation> speakers = operations.SelectMany(o => ValuesOf(o).Select(v => (Value: v, Operation: o))).ToLookup(p => p.Value, p => p.Operation);
+        ILookup<int, RegisterOperation> byValue = operations.SelectMany(o => ValuesOf(o).Select(v => (Value: v, Operation: o))).ToLookup(p => p.Value, p => p.Operation);
         ILookup<int, RegisterOperation> setters = operations.Where(o => o.Sets).ToLookup(o => o.Value);
         RegisterOperation[] mismatches = [.. operations.Where(o => o.Kind == RegisterKind.Mismatch)];
         foreach (RegisterOperation root in operations.Where(o => o.Sets))
@@ -139,7 +139,7 @@ internal sealed class CounterExample
             while (open.TryPop(out int value))
             {
                 if (value == RegisterOperation.Nothing || !values.Add(value)) { continue; }
-                foreach (RegisterOperation o in speakers[value])
+                foreach (RegisterOperation o in byValue[value])
                 {
                     block.Add(o);
                     if (o.Sets) { open.Push(o.Value); }

@@ -17,25 +17,25 @@ internal static class Mismatches
         int[] until = new int[count + 1];
         until[count] = count + 1;
         for (int i = count - 1; i >= 0; i--) { until[i] = value[i] == value[i + 1] ? until[i + 1] : i + 1; }
-        long[] leastReturnFrom = new long[count];
-        long[] greatestCallTo = new long[count];
-        for (int i = 0; i < count; i++) { greatestCallTo[i] = Math.Max(i > 0 ? greatestCallTo[i - 1] : -1, order[i].Invoked); }
-        for (int i = count - 1; i >= 0; i--) { leastReturnFrom[i] = Math.Min(i + 1 < count ? leastReturnFrom[i + 1] : long.MaxValue, order[i].Returned); }
+        long[] minReturnFrom = new long[count];
+        long[] maxCallTo = new long[count];
+        for (int i = 0; i < count; i++) { maxCallTo[i] = Math.Max(i > 0 ? maxCallTo[i - 1] : -1, order[i].Invoked); }
+        for (int i = count - 1; i >= 0; i--) { minReturnFrom[i] = Math.Min(i + 1 < count ? minReturnFrom[i + 1] : long.MaxValue, order[i].Returned); }
 
         // The earliest valid position is always best, because a position is only a lower bound for later operations.
         RegisterOperation[] asked = [.. mismatches.OrderBy(m => m.Invoked)];
         var ended = new PriorityQueue<int, long>();
-        int least = 0;
+        int min = 0;
         foreach (RegisterOperation mismatch in asked)
         {
             while (ended.TryPeek(out int place, out long returned) && returned < mismatch.Invoked)
             {
-                least = Math.Max(least, place);
+                min = Math.Max(min, place);
                 ended.Dequeue();
             }
 
-            int first = Math.Max(least, First(leastReturnFrom, t => t >= mismatch.Invoked));
-            int last = First(greatestCallTo, t => t > mismatch.Returned);
+            int first = Math.Max(min, First(minReturnFrom, t => t >= mismatch.Invoked));
+            int last = First(maxCallTo, t => t > mismatch.Returned);
             if (value[first] == mismatch.Seen) { first = until[first]; }
             if (first > last) { return false; }
             ended.Enqueue(first, mismatch.Returned);

@@ -43,22 +43,22 @@ internal static class RegisterExplanation
 
     private static (string Rule, string Says) Classify(IReadOnlyList<RegisterOperation> part, RegisterParser register)
     {
-        foreach (RegisterOperation seer in part.Where(o => o.Sees && o.Seen != RegisterOperation.Nothing))
+        foreach (RegisterOperation observer in part.Where(o => o.Sees && o.Seen != RegisterOperation.Nothing))
         {
-            RegisterOperation[] setters = [.. register.Operations.Where(o => o.Sets && o.Value == seer.Seen)];
+            RegisterOperation[] setters = [.. register.Operations.Where(o => o.Sets && o.Value == observer.Seen)];
             if (setters.Length == 0)
             {
-                HistoryOperation? refused = register.All.FirstOrDefault(o => o.Outcome == HistoryOutcome.Failed && SetsSame(o, seer.Source!));
+                HistoryOperation? refused = register.All.FirstOrDefault(o => o.Outcome == HistoryOutcome.Failed && SetsSame(o, observer.Source!));
                 return refused is null
-                    ? ("phantom value", $"{Name(seer)} saw a value that no client wrote.")
+                    ? ("phantom value", $"{Name(observer)} saw a value that no client wrote.")
                     : ("refused write seen",
-                        $"{Name(seer)} saw the value of {LabelOf(refused)}{Values.At(refused.Invoke)}, "
+                        $"{Name(observer)} saw the value of {LabelOf(refused)}{Values.At(refused.Invoke)}, "
                         + "which was reported to have had no effect.");
             }
 
-            if (setters.All(o => seer.Returned < o.Invoked))
+            if (setters.All(o => observer.Returned < o.Invoked))
             {
-                return ("value from the future", $"{Name(seer)} saw a value before any client tried to write it.");
+                return ("value from the future", $"{Name(observer)} saw a value before any client tried to write it.");
             }
         }
 
@@ -76,14 +76,15 @@ internal static class RegisterExplanation
                 $"{Name(mismatch)} reported a mismatch, but the register held the expected value the whole time.");
         }
 
-        foreach (RegisterOperation seer in part.Where(o => o.Sees).OrderByDescending(o => o.Invoked))
+        foreach (RegisterOperation observer in part.Where(o => o.Sees).OrderByDescending(o => o.Invoked))
         {
-            RegisterOperation? newer = part.Where(o => o.Source is not null && o.Returned < seer.Invoked && LeavesOther(o, seer.Seen)).MaxBy(o => o.Returned);
+            RegisterOperation? newer = part.Where(o => o.Source is not null && o.Returned < observer.Invoked && LeavesOther(o, observer.Seen)).MaxBy(o => o.Returned);
             if (newer is null) { continue; }
-            string value = seer.Seen == RegisterOperation.Nothing ? "found no value" : "found an older value";
-            return seer.Kind == RegisterKind.Swap
-                ? ("stale compare", $"{Name(seer)} {value} as it expected, although {Name(newer)} had already ended.")
-                : ("stale read", $"{Name(seer)} {value}, although {Name(newer)} had already ended before the read began.");
+            string value = observer.Seen == RegisterOperation.Nothing ? "found no value" : "found an older value";
+            return observer.Kind == RegisterKind.Swap
+                ? ("stale compare",
+                    $"{Name(observer)} {value} as it expected, although {Name(newer)} had already ended.")
+                : ("stale read", $"{Name(observer)} {value}, although {Name(newer)} had already ended before the read began.");
         }
 
         return ("no order", "The answers contradict each other.");
@@ -91,11 +92,11 @@ internal static class RegisterExplanation
 
     private static bool LeavesOther(RegisterOperation o, int value) => o.Sets ? o.Value != value : o.Kind == RegisterKind.Read && o.Seen != value;
 
-    private static bool SetsSame(HistoryOperation failed, HistoryOperation seer)
+    private static bool SetsSame(HistoryOperation failed, HistoryOperation observer)
     {
-        string? seen = seer.Function == "read"
-            ? Values.TextOf(seer.Completion!.Value)
-            : Values.TextOf(RegisterParser.PairOf(seer.Invoke).Expected);
+        string? seen = observer.Function == "read"
+            ? Values.TextOf(observer.Completion!.Value)
+            : Values.TextOf(RegisterParser.PairOf(observer.Invoke).Expected);
         return failed.Function switch
         {
             "write" => Values.TextOf(failed.Invoke.Value) == seen,

@@ -8,7 +8,7 @@ namespace Quorate.Checking.Checkers;
 internal sealed class RegisterModel : IModel
 {
     // Shrinking is slow, and the first few violations are the useful ones.
-    private const int MostExplained = 3;
+    private const int MaxExplained = 3;
 
     public string Name => "register";
 
@@ -47,8 +47,8 @@ internal sealed class RegisterModel : IModel
             Keys = registers.Length,
             Violations =
             [
-                .. failing.Take(MostExplained).Select(r => RegisterExplanation.Of(r, history, options)),
-                .. failing.Skip(MostExplained).Select(r => new Violation("no order", $"register {r.Key}: its operations have no order.", [])),
+                .. failing.Take(MaxExplained).Select(r => RegisterExplanation.Of(r, history, options)),
+                .. failing.Skip(MaxExplained).Select(r => new Violation("no order", $"register {r.Key}: its operations have no order.", [])),
             ],
             Undecided = undecided.Length == 0
                 ? null

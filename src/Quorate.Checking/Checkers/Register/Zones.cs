@@ -22,23 +22,23 @@ internal static class Zones
     public static RegisterOperation[]? FindOrder(RegisterOperation[] operations)
     {
         if (BlocksOf(operations) is not { } blocks) { return null; }
-        Block[] forward = [.. blocks.Where(b => b.LeastReturn < b.GreatestCall).OrderBy(b => b.LeastReturn)];
+        Block[] forward = [.. blocks.Where(b => b.MinReturn < b.MaxCall).OrderBy(b => b.MinReturn)];
         for (int i = 1; i < forward.Length; i++)
         {
-            if (forward[i].LeastReturn < forward[i - 1].GreatestCall) { return null; }
+            if (forward[i].MinReturn < forward[i - 1].MaxCall) { return null; }
         }
 
-        long[] starts = [.. forward.Select(b => b.LeastReturn)];
-        foreach (Block backward in blocks.Where(b => b.LeastReturn >= b.GreatestCall))
+        long[] starts = [.. forward.Select(b => b.MinReturn)];
+        foreach (Block backward in blocks.Where(b => b.MinReturn >= b.MaxCall))
         {
-            int around = LastBelow(starts, backward.GreatestCall);
-            if (around >= 0 && backward.LeastReturn < forward[around].GreatestCall) { return null; }
+            int around = LastBelow(starts, backward.MaxCall);
+            if (around >= 0 && backward.MinReturn < forward[around].MaxCall) { return null; }
         }
 
         // Sort the zones by their start. On a tie, a backward zone comes first.
         return [.. blocks
-            .OrderBy(b => Math.Min(b.LeastReturn, b.GreatestCall))
-            .ThenBy(b => b.LeastReturn < b.GreatestCall)
+            .OrderBy(b => Math.Min(b.MinReturn, b.MaxCall))
+            .ThenBy(b => b.MinReturn < b.MaxCall)
             .SelectMany(b => b.Operations)];
     }
 
@@ -55,7 +55,7 @@ internal static class Zones
         int placed = 0;
 
         // The initial empty value counts as written before all operations.
-        if (!Add(new Block { LeastReturn = -1 }, RegisterOperation.Nothing)) { return null; }
+        if (!Add(new Block { MinReturn = -1 }, RegisterOperation.Nothing)) { return null; }
         foreach (RegisterOperation write in operations.Where(o => o.Kind == RegisterKind.Write))
         {
             var block = new Block();
@@ -99,21 +99,21 @@ internal static class Zones
     {
         public List<RegisterOperation> Operations { get; } = [];
 
-        public long LeastReturn { get; set; } = long.MaxValue;
+        public long MinReturn { get; set; } = long.MaxValue;
 
-        public long GreatestCall { get; private set; } = -1;
+        public long MaxCall { get; private set; } = -1;
 
         // Appends operations that must follow all earlier ones in the block. Returns false if one of them returned
         // before an earlier one was called.
         public bool Append(IEnumerable<RegisterOperation> stage)
         {
-            long callsBefore = GreatestCall;
+            long callsBefore = MaxCall;
             foreach (RegisterOperation operation in stage)
             {
                 if (operation.Returned < callsBefore) { return false; }
                 Operations.Add(operation);
-                LeastReturn = Math.Min(LeastReturn, operation.Returned);
-                GreatestCall = Math.Max(GreatestCall, operation.Invoked);
+                MinReturn = Math.Min(MinReturn, operation.Returned);
+                MaxCall = Math.Max(MaxCall, operation.Invoked);
             }
 
             return true;
