@@ -20,7 +20,8 @@ public static class ExactMath
     private const int ConstantBits = 1408;
     private const int TableSteps = 16; // The tables have one entry per multiple of 1/16.
 
-    private static readonly BigInteger PiBits = (16 * InverseArc(5, -1)) - (4 * InverseArc(239, -1)); // Machin's formula.
+    // Machin's formula.
+    private static readonly BigInteger PiBits = (16 * InverseArc(5, -1)) - (4 * InverseArc(239, -1));
     private static readonly ulong[] TwoOverPi = MakeTwoOverPi();
     private static readonly Pair Pi = ToPair(PiBits);
     private static readonly Pair HalfPi = new(Pi.High / 2, Pi.Low / 2);
@@ -313,7 +314,8 @@ public static class ExactMath
         var atans = new Pair[TableSteps + 1];
         for (int i = 1; i < atans.Length; i++)
         {
-            Pair step = new Pair(TableSteps) / new Pair((TableSteps * TableSteps) + (i * (i - 1))); // The tangent of the difference.
+            // The tangent of the difference between two adjacent table entries.
+            Pair step = new Pair(TableSteps) / new Pair((TableSteps * TableSteps) + (i * (i - 1)));
             atans[i] = atans[i - 1] + (step * Sum(AtanTerms, step * step, AtanTerms.Length));
         }
 

@@ -15,9 +15,10 @@ namespace Quorate.Checking.Checkers;
 /// </remarks>
 internal static class Zones
 {
-    /// <summary>An order of all operations that explains every answer; null if there is none.</summary>
+    /// <summary>Returns a linearization, or null if there is none.</summary>
     /// <param name="operations">
-    /// Reads, writes and swaps, all with a return; no value set twice, <see cref="RegisterOperation.Nothing"/> never.
+    /// Reads, writes and swaps, all with a return time. No value may be written twice, and
+    /// <see cref="RegisterOperation.Nothing"/> never.
     /// </param>
     public static RegisterOperation[]? FindOrder(RegisterOperation[] operations)
     {
