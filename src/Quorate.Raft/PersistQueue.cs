@@ -28,6 +28,9 @@ internal sealed class PersistQueue
     /// <summary>Adds a record and returns its token.</summary>
     public ulong Add(Term term, ReplicaId vote, LogIndex last)
     {
+        Invariant.Holds(
+            IsEmpty || (term >= _records[^1].Term && last >= _records[^1].Last),
+            $"a write up to {last} in term {term} follows {_records[^1]}");
         LastToken++;
         _records.Add(new PersistRecord(LastToken, term, vote, last));
         return LastToken;

@@ -26,6 +26,7 @@ internal sealed class Inflights(int maxMessages, long maxBytes)
     /// <summary>Records a sent message. The window must not be full.</summary>
     public void Add(LogIndex last, long bytes)
     {
+        Invariant.Holds(!IsFull, $"the window is full with {Count} messages of {Bytes} bytes");
         if (Count == _ring.Length)
         {
             var larger = new (LogIndex, long)[Math.Max(8, _ring.Length * 2)];
@@ -173,6 +174,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
         if (countedAdvanced) { Counted = index; }
         if (index <= Match) { return countedAdvanced; }
         Match = index;
+        CheckIndexes();
         _probeSent = false;
         _lacksMembership = false;
         return true;
@@ -208,6 +210,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
         // All logs match at index 0. A follower rejects that index only if it lacks the initial membership.
         _lacksMembership = rejected == LogIndex.Zero;
         Next = LogIndex.Max(Match.Next, LogIndex.Min(rejected, hint.Next));
+        CheckIndexes();
         _probeSent = false;
         return true;
     }
@@ -284,8 +287,12 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// <summary>Returns a copy of this state for <see cref="RaftStatus"/>.</summary>
     public FollowerProgress View() => new(Id, Match, Next, State, InflightMessages, IsPaused, _inflights.Bytes);
 
+    private void CheckIndexes() => Invariant.Holds(
+        Counted <= Match && Match < Next, $"replica {Id} has counted {Counted}, match {Match}, next {Next}");
+
     private void Enter(ProgressState state)
     {
+        CheckIndexes();
         State = state;
         _probeSent = false;
         IsNudged = false;

@@ -108,6 +108,7 @@ public sealed partial class RaftCore
     private void BecomeCandidate(bool isTransfer)
     {
         Invariant.Holds(_role != Role.Leader, $"the leader of {_term} campaigns");
+        Invariant.Holds(!IsRecalling, $"{_id} campaigns during its recall");
         Reset(_term.Next);
         _role = Role.Candidate;
         _vote = _id;
@@ -167,6 +168,9 @@ public sealed partial class RaftCore
         {
             if (_role == Role.PreCandidate) { BecomeFollower(_term, ReplicaId.None); }
             Invariant.Holds(_role == Role.Follower, $"a {_role} votes for {request.From}");
+            Invariant.Holds(
+                !IsRecalling && (_vote.IsNone || _vote == request.From),
+                $"a vote for {request.From} in term {_term} may be the second; the recorded one is {_vote}");
             _vote = request.From;
             _electionElapsed = 0;
         }
@@ -235,6 +239,7 @@ public sealed partial class RaftCore
     private void BecomeLeader()
     {
         Invariant.Holds(_role == Role.Candidate, $"a {_role} becomes leader");
+        Invariant.Holds(_vote == _id, $"{_id} wins term {_term}, but voted for {_vote}");
         ForcedChange? forced = _forced;
         Reset(_term);
         _forced = forced;

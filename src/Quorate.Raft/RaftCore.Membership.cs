@@ -128,6 +128,9 @@ public sealed partial class RaftCore
 
     private LogPosition AppendMembership(byte[] payload)
     {
+        Invariant.Holds(
+            IsForcing || (_applied >= _pendingMembership && HasCommittedInTerm),
+            $"a change in term {_term} with applied {_applied}, pending {_pendingMembership}, commit {Committed}");
         LogPosition position = AppendOwn(EntryKind.Membership, payload);
         _pendingMembership = position.Index;
         return position;

@@ -32,6 +32,9 @@ public sealed partial class RaftCore
 
     private void AnswerRead(WaitingRead read, LogIndex index)
     {
+        Invariant.Holds(
+            _role == Role.Leader && HasCommittedInTerm && index <= _commit,
+            $"a {_role} of term {_term} answers a read with {index}, committed up to {Committed}");
         if (read.From == _id)
         {
             _reads.Answered(new ReadState(read.Context, index));

@@ -54,6 +54,7 @@ public sealed partial class RaftCore
     /// <summary>Takes all output queued so far.</summary>
     public Ready TakeReady()
     {
+        CheckIndexes();
         if (IsReadRoundDue) { StartReadRound(); }
         SendAppends();
 
@@ -130,8 +131,26 @@ public sealed partial class RaftCore
     {
         HardState current = CurrentHardState;
         if (!IsHardStateDue && !(isWritingAnyway && current != _savedHardState)) { return null; }
+
+        // The persisted term and commit index never decrease, and a vote never changes within its term.
+        HardState saved = _savedHardState;
+        bool keepsVote = current.Term > saved.Term || saved.Vote.IsNone || current.Vote == saved.Vote;
+        Invariant.Holds(
+            current.Term >= saved.Term && current.Commit >= saved.Commit && keepsVote, $"{current} replaces {saved}");
         _savedHardState = current;
         return current;
+    }
+
+    // Runs once per Ready, so the host never acts on output from an inconsistent state.
+    private void CheckIndexes()
+    {
+        (LogIndex compacted, LogIndex last) = (_log.Compacted.Index, _log.LastIndex);
+        Invariant.Holds(
+            compacted <= _applied && _applied <= _handedOut && _handedOut <= _commit && _commit <= last,
+            $"compacted {compacted}, applied {_applied}, handed out {_handedOut}, commit {_commit}, last {last}");
+        Invariant.Holds(
+            compacted <= _log.Saved && _log.Durable <= _log.Saved && _log.Saved <= last,
+            $"compacted {compacted}, durable {_log.Durable}, saved {_log.Saved}, last {last}");
     }
 
     private void TakeCommitted()

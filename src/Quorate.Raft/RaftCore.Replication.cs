@@ -56,6 +56,7 @@ public sealed partial class RaftCore
 
     private LogPosition AppendOwn(EntryKind kind, ReadOnlyMemory<byte> payload)
     {
+        Invariant.Holds(_role == Role.Leader, $"a {_role} creates an entry in term {_term}");
         var entry = new LogEntry(_log.LastIndex.Next, _term, kind, payload);
         _log.Append(entry);
         _uncommittedBytes += payload.Length;
@@ -75,6 +76,11 @@ public sealed partial class RaftCore
         else if (_log.Matches(append.Previous) && !LacksMembership)
         {
             AppendFromLeader(append.Entries);
+
+            // Log Matching (Raft paper, figure 3): if the last entry matches the leader's, so do all earlier ones.
+            Invariant.Holds(
+                append.Entries.IsEmpty || _log.Matches(append.Entries[^1].Position),
+                $"entry {append.LastIndex} has term {_log.TermAt(append.LastIndex)}, unlike the leader's");
 
             // Commit no further than the last entry in the message, because later entries may not match the leader's.
             CommitTo(LogIndex.Min(append.Commit, append.LastIndex));
@@ -202,6 +208,9 @@ public sealed partial class RaftCore
 
         if (index > _log.Durable) { Probes.FreeLeaderCommit.Hit(); }
         _uncommittedBytes -= _log.BytesBetween(_commit, index);
+        Invariant.Holds(
+            index == _log.LastIndex ? _uncommittedBytes == 0 : _uncommittedBytes >= 0,
+            $"{_uncommittedBytes} bytes are uncommitted after {index}, in a log that ends at {_log.LastIndex}");
         CommitTo(index);
     }
 

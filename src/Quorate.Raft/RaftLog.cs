@@ -209,6 +209,8 @@ internal sealed class RaftLog
     public ImmutableArray<LogEntry> Slice(LogIndex from, LogIndex to)
     {
         if (to < from) { return []; }
+        Invariant.Holds(
+            from > Compacted.Index && to <= LastIndex, $"[{from}, {to}] is not in ({Compacted.Index}, {LastIndex}]");
         int count = (int)(to - from) + 1;
 
         // Followers that need the same range share one array.

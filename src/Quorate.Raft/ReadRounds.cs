@@ -74,6 +74,7 @@ internal sealed class ReadRounds
     /// <summary>Removes the next read of the confirmed round.</summary>
     public WaitingRead TakeConfirmed()
     {
+        Invariant.Holds(_inRounds > 0, $"a read is confirmed, but all {_reads.Count} still wait for a round");
         _inRounds--;
         return _reads.Dequeue();
     }
