@@ -3,21 +3,28 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// What the host asks before it gives up this replica's log and state for damaged files: whether the others can do without them. While
-/// they cannot, the damaged replica may hold the only copy of what a member that lags still needs.
+/// Sparing: before the host discards a replica with corrupt files, the replica checks that the group can do without it.
+/// Until then, it may have the only copy of entries that a lagging replica needs. See Sparing.md.
 /// </summary>
 public sealed partial class RaftCore
 {
-    private readonly SortedDictionary<ReplicaId, long> _asked = []; // When others last asked: who asks has lost its log, or is about to.
-    private readonly SortedDictionary<ReplicaId, long> _held = []; // When others last said that they hold all that we ask for.
-    private ulong _sparing; // Names our question; 0 without one.
+    // The tick of each peer's last Recall. Such a peer may have lost its log, or may be about to discard it.
+    private readonly SortedDictionary<ReplicaId, long> _lastRecallTick = [];
+
+    // The tick at which each peer last reported that it has reached _requiredLast and _requiredApplied.
+    private readonly SortedDictionary<ReplicaId, long> _caughtUpTick = [];
+
+    // The id of the sparing request, or 0 if there is none. The next three fields record the tick, the last entry and
+    // the applied index at the time of the request.
+    private ulong _sparingId;
     private long _sparingSince;
-    private LogPosition _toHold;
-    private LogIndex _toApply;
+    private LogPosition _requiredLast;
+    private LogIndex _requiredApplied;
 
     /// <summary>
-    /// True once a quorum without this replica has said that it holds and has applied all that this one had when it began to ask. (Of
-    /// two voters, the other one.) Of several that ask, the one with the lowest number goes first.
+    /// True once a quorum of other voters has stored and applied everything that this replica had at the time of
+    /// <see cref="AskToBeSpared"/>. In a group of two voters, the other voter suffices. If several replicas ask at
+    /// once, the one with the lowest id goes first.
     /// </summary>
     public bool CanBeSpared
     {
@@ -27,43 +34,48 @@ public sealed partial class RaftCore
             int needed = Math.Min((_membership.Voters.Length / 2) + 1, others);
             bool hasHeardOthersAsk = _ticks - _sparingSince > _options.HeartbeatTicks;
             return needed > 0 && hasHeardOthersAsk && !_membership.IsJoint &&
-                _membership.Voters.Count(id => IsRecent(_held, id) && (id > _id || !IsRecent(_asked, id))) >= needed;
+                _membership.Voters.Count(id =>
+                    IsRecent(_caughtUpTick, id) && (id > _id || !IsRecent(_lastRecallTick, id))) >= needed;
         }
     }
 
-    /// <summary>Begins to ask the other voters, until the end of this run.</summary>
-    /// <param name="question">Names it; never used before.</param>
-    public void AskToBeSpared(ulong question)
+    /// <summary>Starts polling the other voters. Polling continues until this replica stops.</summary>
+    /// <param name="request">A unique, nonzero id for the request.</param>
+    public void AskToBeSpared(ulong request)
     {
-        _sparing = question;
+        _sparingId = request;
         _sparingSince = _ticks;
-        _toHold = _log.Last;
-        _toApply = _applied;
-        AskHolders();
+        _requiredLast = _log.Last;
+        _requiredApplied = _applied;
+        SendSparingRequests();
     }
 
-    /// <summary>True if another replica holds what this one had when it began to ask, and asks for nothing itself: it can lead in our place.</summary>
-    public bool CanTakeOver(ReplicaId other) => IsRecent(_held, other) && !IsRecent(_asked, other);
+    /// <summary>
+    /// True if another replica can replace this one as leader: it has everything that this replica had at the time of
+    /// <see cref="AskToBeSpared"/>, and has not recently sent a <see cref="Recall"/> itself.
+    /// </summary>
+    public bool CanTakeOver(ReplicaId other) => IsRecent(_caughtUpTick, other) && !IsRecent(_lastRecallTick, other);
 
     private bool IsRecent(SortedDictionary<ReplicaId, long> times, ReplicaId id) =>
         times.TryGetValue(id, out long tick) && _ticks - tick < _options.ElectionTicks;
 
-    private void NoteHolder(RecallReply reply)
+    private void HandleSparingReply(RecallReply reply)
     {
-        if (IsAtLeast(reply.Last, _toHold) && reply.Applied >= _toApply) { _held[reply.From] = _ticks; }
-        else { _held.Remove(reply.From); } // It may have lost what it held.
+        bool isCaughtUp = IsAtLeast(reply.Last, _requiredLast) && reply.Applied >= _requiredApplied;
+        if (isCaughtUp) { _caughtUpTick[reply.From] = _ticks; }
+        else { _caughtUpTick.Remove(reply.From); } // The peer may have lost entries since its last reply.
     }
 
     private void TickSparing()
     {
-        if (_sparing != 0 && _ticks % _options.HeartbeatTicks == 0) { AskHolders(); }
+        if (_sparingId != 0 && _ticks % _options.HeartbeatTicks == 0) { SendSparingRequests(); }
     }
 
-    private void AskHolders()
+    private void SendSparingRequests()
     {
         foreach (ReplicaId voter in _membership.All)
         {
-            if (voter != _id && _membership.IsVoter(voter)) { Send(new Recall(HeaderTo(voter), _sparing)); }
+            if (voter != _id && _membership.IsVoter(voter)) { Send(new Recall(HeaderTo(voter), _sparingId)); }
         }
     }
 }

@@ -1,8 +1,9 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Transactions over lists: <c>txn</c> with steps that append a value to a list or read a whole list. Exact for serializability:
-/// a history passes if and only if some order of the committed transactions gives every answer.
+/// The list-append model: each <c>txn</c> has steps that append a value to a list or read a whole list. The check is
+/// exact for serializability: a history passes if and only if some order of the committed transactions explains every
+/// response.
 /// </summary>
 internal sealed class AppendModel : IModel
 {
@@ -45,13 +46,14 @@ internal sealed class AppendModel : IModel
         _ => "snapshot-isolation",
     };
 
-    // The weaker the edges that make a cycle, the worse it is; what was told as worse is not told again.
+    // Searches from the most severe anomaly to the least, by adding edge types. A transaction that is in a reported
+    // cycle is not reported again.
     private static void FindCycles(DependencyGraph graph, ConsistencyLevel level, AppendFindings findings)
     {
         bool isStrict = level == ConsistencyLevel.StrictSerializable;
         Dependency all = Dependency.Write | Dependency.Read | Dependency.Anti | (isStrict ? Dependency.RealTime : Dependency.None);
         if (!new CycleSearch(graph, all, level == ConsistencyLevel.SnapshotIsolation).Cycles().Any()) { return; }
-        var told = new HashSet<int>();
+        var reported = new HashSet<int>();
         foreach (bool inTime in isStrict ? new[] { false, true } : [false])
         {
             foreach ((string name, Dependency kinds, bool isAdjacentForbidden, string means) in Stages)
@@ -61,8 +63,8 @@ internal sealed class AppendModel : IModel
                 foreach (DependencyEdge[] cycle in new CycleSearch(graph, used, isAdjacentForbidden).Cycles())
                 {
                     int[] members = [.. cycle.Select(e => e.From).Where(graph.IsTransaction)];
-                    if (members.Any(told.Contains)) { continue; }
-                    told.UnionWith(members);
+                    if (members.Any(reported.Contains)) { continue; }
+                    reported.UnionWith(members);
                     bool isNonAdjacent = name == "G-single" && cycle.Count(e => e.Kind == Dependency.Anti) > 1;
                     string rule = (isNonAdjacent ? "G-nonadjacent" : name) + (inTime ? "-realtime" : "");
                     string after = inTime ? ", given which had ended before which began" : "";

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Quorate.Checking.Checkers;
 
-/// <summary>Reads transactions, and finds what is wrong inside a single one.</summary>
+/// <summary>Parses transactions, and detects the anomalies within a single transaction.</summary>
 internal sealed class AppendParser
 {
     private readonly AppendFindings _findings;
@@ -14,7 +14,7 @@ internal sealed class AppendParser
 
     public List<Transaction> Transactions { get; } = [];
 
-    /// <exception cref="HistoryException">It is no transaction over lists.</exception>
+    /// <exception cref="HistoryException">The operation is not a transaction over lists.</exception>
     public void Take(HistoryOperation operation)
     {
         if (operation.Function != "txn")
@@ -25,18 +25,18 @@ internal sealed class AppendParser
         var transaction = new Transaction(operation);
         Transactions.Add(transaction);
         bool isAnswered = operation.Outcome == HistoryOutcome.Ok;
-        HistoryEvent told = isAnswered ? operation.Completion! : operation.Invoke;
+        HistoryEvent line = isAnswered ? operation.Completion! : operation.Invoke;
         var state = new Dictionary<AppendList, Known>();
-        foreach ((bool isAppend, string key, JsonElement value) in StepsOf(told))
+        foreach ((bool isAppend, string key, JsonElement value) in StepsOf(line))
         {
             if (!_lists.TryGetValue(key, out AppendList? list)) { _lists.Add(key, list = new AppendList(key)); }
             if (!state.TryGetValue(list, out Known? known)) { state.Add(list, known = new Known()); }
-            if (isAppend) { TakeAppend(transaction, list, known, value, told); }
-            else if (isAnswered) { TakeRead(transaction, list, known, value, told); }
+            if (isAppend) { TakeAppend(transaction, list, known, value, line); }
+            else if (isAnswered) { TakeRead(transaction, list, known, value, line); }
         }
     }
 
-    /// <summary>A transaction's steps in a line: "append x 1, r y [2 3]".</summary>
+    /// <summary>Formats a transaction's steps on one line: "append x 1, r y [2 3]".</summary>
     public static string LabelOf(HistoryOperation operation)
     {
         bool isAnswered = operation.Outcome == HistoryOutcome.Ok;
@@ -54,38 +54,38 @@ internal sealed class AppendParser
         return values.Length <= 6 ? $"[{string.Join(' ', values)}]" : $"[.. {values.Length - 5} .. {string.Join(' ', values[^5..])}]";
     }
 
-    private static IEnumerable<(bool IsAppend, string Key, JsonElement Value)> StepsOf(HistoryEvent told)
+    private static IEnumerable<(bool IsAppend, string Key, JsonElement Value)> StepsOf(HistoryEvent line)
     {
-        if (told.Value.ValueKind != JsonValueKind.Array) { throw Bad(told); }
-        foreach (JsonElement step in told.Value.EnumerateArray())
+        if (line.Value.ValueKind != JsonValueKind.Array) { throw Bad(line); }
+        foreach (JsonElement step in line.Value.EnumerateArray())
         {
-            if (step.ValueKind != JsonValueKind.Array || step.GetArrayLength() != 3 || step[0].ValueKind != JsonValueKind.String) { throw Bad(told); }
+            if (step.ValueKind != JsonValueKind.Array || step.GetArrayLength() != 3 || step[0].ValueKind != JsonValueKind.String) { throw Bad(line); }
             string key = step[1].ValueKind switch
             {
                 JsonValueKind.String => step[1].GetString()!,
                 JsonValueKind.Number => step[1].GetRawText(),
-                _ => throw Bad(told),
+                _ => throw Bad(line),
             };
             yield return step[0].GetString() switch
             {
                 "append" => (true, key, step[2]),
                 "r" => (false, key, step[2]),
-                _ => throw Bad(told),
+                _ => throw Bad(line),
             };
         }
     }
 
-    private static HistoryException Bad(HistoryEvent told) => new(
-        told.Line, "the \"value\" of txn must be a list of steps, each [\"append\", key, value] or [\"r\", key, null], in the answer [\"r\", key, [values]].");
+    private static HistoryException Bad(HistoryEvent line) => new(
+        line.Line, "the \"value\" of txn must be a list of steps, each [\"append\", key, value] or [\"r\", key, null], in the answer [\"r\", key, [values]].");
 
-    private static void TakeAppend(Transaction transaction, AppendList list, Known known, JsonElement value, HistoryEvent told)
+    private static void TakeAppend(Transaction transaction, AppendList list, Known known, JsonElement value, HistoryEvent line)
     {
-        string text = Values.TextOf(value) ?? throw new HistoryException(told.Line, "null cannot be appended.");
+        string text = Values.TextOf(value) ?? throw new HistoryException(line.Line, "null cannot be appended.");
         var append = new ListAppend(transaction, list, text);
         if (!list.Appends.TryAdd(text, append))
         {
             throw new HistoryException(
-                told.Line,
+                line.Line,
                 $"{text} is appended to {list.Name} a second time{Values.At(list.Appends[text].By.Source.Invoke)}; give every append to a list a value of its own.");
         }
 
@@ -95,13 +95,13 @@ internal sealed class AppendParser
         transaction.Appends.Add(append);
     }
 
-    private void TakeRead(Transaction transaction, AppendList list, Known known, JsonElement value, HistoryEvent told)
+    private void TakeRead(Transaction transaction, AppendList list, Known known, JsonElement value, HistoryEvent line)
     {
         string[] seen = value.ValueKind switch
         {
-            JsonValueKind.Null => [], // A list that nobody has appended to yet.
-            JsonValueKind.Array => [.. value.EnumerateArray().Select(v => Values.TextOf(v) ?? throw Bad(told))],
-            _ => throw Bad(told),
+            JsonValueKind.Null => [], // A list without any append yet.
+            JsonValueKind.Array => [.. value.EnumerateArray().Select(v => Values.TextOf(v) ?? throw Bad(line))],
+            _ => throw Bad(line),
         };
         int others = seen.Length - known.Own.Count;
         bool endsInOwn = others >= 0 && seen.AsSpan(others).SequenceEqual(known.Own.ToArray());
@@ -118,7 +118,7 @@ internal sealed class AppendParser
 
         known.Others ??= seen[..others];
         var read = new ListRead(transaction, list, known.Others);
-        if (transaction.Reads.Any(r => r.List == list)) { return; } // The same again.
+        if (transaction.Reads.Any(r => r.List == list)) { return; } // A repeated read adds no information.
         transaction.Reads.Add(read);
         list.Reads.Add(read);
     }

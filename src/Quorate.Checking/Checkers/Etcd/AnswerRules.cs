@@ -1,9 +1,12 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>Compares one answer with the store as the table has it now. Where the table is unsure, every answer that could be is right.</summary>
+/// <summary>
+/// Checks one response against the current state of the <see cref="StoreTable"/>. Where that state is uncertain, any
+/// possible response is accepted.
+/// </summary>
 internal sealed class AnswerRules(StoreTable table, Findings findings)
 {
-    /// <summary>A range may not be answered from a revision that does not exist yet.</summary>
+    /// <summary>Checks that a range did not read a future revision.</summary>
     public bool CheckNotFuture(EtcdOperation by, EtcdRequest.Range range, long newest)
     {
         if (range.Revision <= newest) { return true; }
@@ -11,15 +14,15 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
         return false;
     }
 
-    /// <summary>The keys and versions of a range, its count and whether there is more.</summary>
+    /// <summary>Checks the keys, versions, count and <c>more</c> flag of a range response.</summary>
     public void CheckRange(EtcdOperation by, EtcdRequest.Range range, EtcdResponse.Range answer, long revision)
     {
-        (long least, long most) = (0, 0);
+        (long min, long max) = (0, 0);
         if (range.CountOnly)
         {
             if (answer.Kvs.Length > 0) { findings.Add("wrong keys", "A range that asked for a count only was answered with keys.", by); }
             (int from, int to) = range.Span.Among(table.Keys);
-            Count(from, to, ref least, ref most);
+            Count(from, to, ref min, ref max);
         }
         else
         {
@@ -30,37 +33,37 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
             }
 
             if (!CheckKeys(by, range.Span, answer.Kvs, range.Limit, revision, out int rest, out int end)) { return; }
-            (least, most) = (answer.Kvs.Length, answer.Kvs.Length);
-            Count(rest, end, ref least, ref most);
+            (min, max) = (answer.Kvs.Length, answer.Kvs.Length);
+            Count(rest, end, ref min, ref max);
         }
 
-        if (answer.Count >= 0 && (answer.Count < least || answer.Count > most))
+        if (answer.Count >= 0 && (answer.Count < min || answer.Count > max))
         {
             findings.Add(
                 "wrong count",
-                $"A range at revision {revision} counted {answer.Count} keys; there were {(least == most ? $"{least}" : $"{least} to {most}")}.",
+                $"A range at revision {revision} counted {answer.Count} keys; there were {(min == max ? $"{min}" : $"{min} to {max}")}.",
                 by);
         }
-        else if (answer.More is { } more && !range.CountOnly && (more ? most <= answer.Kvs.Length : least > answer.Kvs.Length))
+        else if (answer.More is { } more && !range.CountOnly && (more ? max <= answer.Kvs.Length : min > answer.Kvs.Length))
         {
             findings.Add(
                 "wrong more",
-                $"A range at revision {revision} gave {answer.Kvs.Length} keys and said that there are {(more ? "" : "no ")}more; there were {least} in all.",
+                $"A range at revision {revision} gave {answer.Kvs.Length} keys and said that there are {(more ? "" : "no ")}more; there were {min} in all.",
                 by);
         }
     }
 
-    /// <summary>What a delete says that it deleted.</summary>
+    /// <summary>Checks the count and the previous versions in a delete response.</summary>
     public void CheckDelete(EtcdOperation by, EtcdRequest.Delete delete, EtcdResponse.Delete answer)
     {
-        (long least, long most) = (0, 0);
+        (long min, long max) = (0, 0);
         (int from, int to) = delete.Span.Among(table.Keys);
-        Count(from, to, ref least, ref most);
-        if (answer.Deleted < least || answer.Deleted > most)
+        Count(from, to, ref min, ref max);
+        if (answer.Deleted < min || answer.Deleted > max)
         {
             findings.Add(
                 "wrong delete count",
-                $"A delete says that it deleted {answer.Deleted} keys; there were {(least == most ? $"{least}" : $"{least} to {most}")}.",
+                $"A delete says that it deleted {answer.Deleted} keys; there were {(min == max ? $"{min}" : $"{min} to {max}")}.",
                 [by, .. Makers(from, to)]);
         }
         else if (delete.PrevKv && answer.Prevs is { } prevs && CheckKeys(by, delete.Span, prevs, limit: 0, by.Revision, out _, out _)
@@ -70,7 +73,7 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
         }
     }
 
-    /// <summary>What a put says that was there before.</summary>
+    /// <summary>Checks the previous version in a put response.</summary>
     public void CheckPrevious(EtcdOperation by, int key, EtcdKv? prev)
     {
         if (prev is not null && prev.Key != table.Keys[key])
@@ -78,10 +81,12 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
             findings.Add("wrong keys", $"A put of {table.Keys[key]} returned {prev.Key} as the previous version.", by);
         }
         else if (prev is not null) { CheckVersion(by, key, prev, by.Revision); }
-        else if (table.IsThere(key)) { AccuseMissing(by, key, by.Revision - 1); }
+        else if (table.IsThere(key)) { ReportMissing(by, key, by.Revision - 1); }
     }
 
-    /// <summary>The list that a transaction took, and those within it, which are decided by the same state.</summary>
+    /// <summary>
+    /// Checks the branch that a transaction took. Nested transactions are evaluated against the same state.
+    /// </summary>
     public void CheckConditions(EtcdOperation by, EtcdRequest.Txn txn, EtcdResponse.Txn answer)
     {
         if (Holds(txn) is { } holds && holds != answer.Succeeded)
@@ -106,7 +111,7 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
         }
     }
 
-    /// <summary>True if all conditions hold now; null if nobody knows.</summary>
+    /// <summary>Evaluates a transaction's conditions. Returns null if the result is uncertain.</summary>
     public bool? Holds(EtcdRequest.Txn txn)
     {
         bool isKnown = true;
@@ -120,15 +125,16 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
         return isKnown ? true : null;
     }
 
-    /// <summary>Says that an unanswered transaction was seen to have run the wrong list.</summary>
-    public void AccuseBranch(EtcdOperation by, long revision, bool holds, EtcdOperation seenBy) => findings.Add(
+    /// <summary>Reports that the observed effects of an unanswered transaction belong to the wrong branch.</summary>
+    public void ReportBranch(EtcdOperation by, long revision, bool holds, EtcdOperation seenBy) => findings.Add(
         "wrong branch",
         $"A transaction without an answer was seen to have made revision {revision}. Its conditions {(holds ? "held" : "did not hold")} in the "
         + "store just before, but what was seen is of the list for the other case.",
         by,
         seenBy);
 
-    // Goes through the span's keys and the answer's side by side. With a limit, the keys after the last one are left to the caller.
+    // Walks the span's keys and the response's keys in parallel. With a limit, the caller handles the keys after the
+    // last returned one.
     private bool CheckKeys(EtcdOperation by, KeySpan span, EtcdKv[] kvs, long limit, long revision, out int rest, out int end)
     {
         (rest, end) = span.Among(table.Keys);
@@ -144,7 +150,7 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
             else if (table.IsThere(rest))
             {
                 if (next < kvs.Length && !IsInOrder(by, span, kvs)) { return false; }
-                AccuseMissing(by, rest, revision);
+                ReportMissing(by, rest, revision);
                 return false;
             }
         }
@@ -203,18 +209,18 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
         return false;
     }
 
-    private void AccuseMissing(EtcdOperation by, int key, long revision) => findings.Add(
+    private void ReportMissing(EtcdOperation by, int key, long revision) => findings.Add(
         "missing key",
         $"{table.Keys[key]} was not in the store at revision {revision}, but revision {table[key].Since} had set it and nothing had deleted it.",
         table[key].By,
         by);
 
-    private void Count(int from, int to, ref long least, ref long most)
+    private void Count(int from, int to, ref long min, ref long max)
     {
         for (int key = from; key < to; key++)
         {
-            if (table.IsThere(key)) { least++; }
-            if (table.MayBeThere(key)) { most++; }
+            if (table.IsThere(key)) { min++; }
+            if (table.MayBeThere(key)) { max++; }
         }
     }
 

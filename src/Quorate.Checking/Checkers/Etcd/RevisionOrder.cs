@@ -1,13 +1,14 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>
-/// The order of revisions: every change has one of its own, none is skipped unless an unanswered change may have taken it, and
-/// the numbers agree with the clock.
+/// Checks the order of revisions. Each write has its own revision, a revision is missing only if an unanswered write
+/// may have created it, and revisions agree with real time.
 /// </summary>
 /// <remarks>
-/// A revision that somebody was told of existed when he was told. So each revision has a deadline: the first answer that names it or
-/// a greater one. An unanswered write can have made a missing revision exactly if it was asked by that deadline; deadlines do
-/// not fall as revisions rise, so counting both in order decides whether each missing revision can have a write of its own.
+/// A revision existed by the time a client observed it. Its deadline is therefore the time of the first response with
+/// that revision or a higher one. An unanswered write can have created a missing revision only if it was sent by that
+/// deadline. Deadlines never decrease as revisions increase, so counting both in order decides whether each missing
+/// revision can have its own write.
 /// </remarks>
 internal sealed class RevisionOrder
 {
@@ -16,10 +17,10 @@ internal sealed class RevisionOrder
 
     private readonly Findings _findings;
     private readonly EtcdOperation[] _byRevision;
-    private readonly EtcdOperation[] _firstToTell;
+    private readonly EtcdOperation[] _firstObserver;
 
-    /// <param name="operations">All of the history.</param>
-    /// <param name="findings">Where to say what is wrong.</param>
+    /// <param name="operations">All operations of the history.</param>
+    /// <param name="findings">Receives the violations.</param>
     public RevisionOrder(EtcdOperation[] operations, Findings findings)
     {
         _findings = findings;
@@ -30,25 +31,28 @@ internal sealed class RevisionOrder
 
         Writes = [.. operations.Where(o => o.Wrote).OrderBy(o => o.Revision).ThenBy(o => o.Invoked)];
         _byRevision = [.. operations.Where(o => o.Revision > 0).OrderBy(o => o.Revision)];
-        _firstToTell = new EtcdOperation[_byRevision.Length];
+        _firstObserver = new EtcdOperation[_byRevision.Length];
         for (int i = _byRevision.Length - 1; i >= 0; i--)
         {
-            EtcdOperation? later = i + 1 < _byRevision.Length ? _firstToTell[i + 1] : null;
-            _firstToTell[i] = later is null || _byRevision[i].Returned < later.Returned ? _byRevision[i] : later;
+            EtcdOperation? later = i + 1 < _byRevision.Length ? _firstObserver[i + 1] : null;
+            _firstObserver[i] = later is null || _byRevision[i].Returned < later.Returned ? _byRevision[i] : later;
         }
     }
 
-    /// <summary>The changes whose revision is known, in its order.</summary>
+    /// <summary>The writes with a known revision, sorted by revision.</summary>
     public EtcdOperation[] Writes { get; }
 
     /// <summary>The missing revisions, in order.</summary>
     public List<long> Gaps { get; } = [];
 
-    /// <summary>When somebody first heard of a revision, or of a greater one; <see cref="long.MaxValue"/> if nobody did.</summary>
-    public long Deadline(long revision) => FirstToTell(revision)?.Returned ?? long.MaxValue;
+    /// <summary>
+    /// Returns the time at which a client first observed this revision or a higher one, or <see cref="long.MaxValue"/>
+    /// if none did.
+    /// </summary>
+    public long Deadline(long revision) => FirstObserver(revision)?.Returned ?? long.MaxValue;
 
-    /// <summary>Checks, and finds the gaps.</summary>
-    /// <param name="unanswered">When each change of unknown outcome was asked for.</param>
+    /// <summary>Runs the checks and fills <see cref="Gaps"/>.</summary>
+    /// <param name="unanswered">The request times of the writes with an unknown outcome.</param>
     public void Check(IEnumerable<long> unanswered)
     {
         CheckUnique();
@@ -95,7 +99,7 @@ internal sealed class RevisionOrder
                         "revision nobody made",
                         $"Revision {gap} or a greater one was heard of at {deadline}, but by then no change had been asked for that could be "
                         + $"number {gap}: {Gaps.Count} revisions up to it have no answered change, and {eligible} unanswered changes had been asked.",
-                        FirstToTell(gap));
+                        FirstObserver(gap));
                     return;
                 }
             }
@@ -104,7 +108,8 @@ internal sealed class RevisionOrder
         }
     }
 
-    // An answer names at least the newest revision that anyone had heard of before the question; a change names a greater one.
+    // A response must have at least the highest revision that any client observed before the request. A write must have
+    // a higher one.
     private void CheckClock()
     {
         EtcdOperation[] byAnswer = [.. _byRevision.OrderBy(o => o.Returned)];
@@ -139,7 +144,7 @@ internal sealed class RevisionOrder
         }
     }
 
-    private EtcdOperation? FirstToTell(long revision)
+    private EtcdOperation? FirstObserver(long revision)
     {
         int low = 0;
         int high = _byRevision.Length;
@@ -149,6 +154,6 @@ internal sealed class RevisionOrder
             if (_byRevision[middle].Revision < revision) { low = middle + 1; } else { high = middle; }
         }
 
-        return low < _firstToTell.Length ? _firstToTell[low] : null;
+        return low < _firstObserver.Length ? _firstObserver[low] : null;
     }
 }

@@ -1,10 +1,12 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>Compares what each watch told with the changes that the replay found. etcd's promises, and two of its details.</summary>
+/// <summary>Checks each watch's events against the changes that the replay found.</summary>
 /// <remarks>
-/// Filter: only keys and kinds that were asked for. Ordered: by revision. Unique: nothing twice. Atomic: a revision within one
-/// response. Resumable: the first is the first since the start. Reliable: none is left out between two that were told. Bookmarkable: a
-/// progress notice comes after everything up to its revision. isCreate and prevKV: what an event says of its key, before and after.
+/// The rules are etcd's watch guarantees, plus two checks of event contents. Filter: only the requested keys and event
+/// types. Ordered: revisions increase. Unique: no event repeats. Atomic: one response holds all events of a revision.
+/// Resumable: the first event is the first change since the start revision. Reliable: no event is skipped.
+/// Bookmarkable: a progress notification follows all events up to its revision. isCreate and prevKV: an event describes
+/// its key correctly, after and before the change.
 /// </remarks>
 internal sealed class WatchRules
 {
@@ -13,9 +15,9 @@ internal sealed class WatchRules
     private readonly long _compacted;
     private readonly Findings _findings;
 
-    /// <param name="table">After the replay.</param>
+    /// <param name="table">The table after the replay.</param>
     /// <param name="compacted">The greatest revision that may have been compacted; 0 if none.</param>
-    /// <param name="findings">Where to say what is wrong.</param>
+    /// <param name="findings">Receives the violations.</param>
     public WatchRules(StoreTable table, long compacted, Findings findings)
     {
         _changes = table.Changes;
@@ -25,7 +27,7 @@ internal sealed class WatchRules
     }
 
     /// <summary>Checks all watches.</summary>
-    /// <returns>How many there were.</returns>
+    /// <returns>The number of watches.</returns>
     /// <exception cref="HistoryException">A process waits for a watch that it did not open.</exception>
     public int Check(EtcdOperation[] operations)
     {
@@ -60,17 +62,18 @@ internal sealed class WatchRules
         return count;
     }
 
-    // changes: those that the watch should tell, in order of revision.
+    // `changes` are the changes that the watch must deliver, in revision order.
     private sealed class OneWatch(EtcdOperation opened, EtcdRequest.Watch request, Change[] changes, long compacted, Findings findings)
     {
         private readonly List<(EtcdOperation By, long Notice, EtcdEvent[] Events)> _told = [];
         private int _next;
         private long _last;
 
-        // 0 while nobody knows where the watch began: it asked for "from now", and the recorder did not hear when that was.
+        // The first revision to deliver. It is 0 while unknown: the watch starts at the current revision, which was not
+        // recorded.
         private long _from = request.Start > 0 ? request.Start : opened.Revision > 0 ? opened.Revision + 1 : 0;
 
-        /// <summary>Notes a response: a notice, or events in one part per revision.</summary>
+        /// <summary>Records a response: a progress notification, or events grouped by revision.</summary>
         public void Take(EtcdOperation operation, EtcdResponse.WatchNext response)
         {
             if (response.IsProgress) { _told.Add((operation, response.Revision, [])); }
@@ -84,7 +87,10 @@ internal sealed class WatchRules
             }
         }
 
-        /// <summary>First what the responses show by themselves, then what they should have told: what is out of order would seem to be missing.</summary>
+        /// <summary>
+        /// Checks the stream's own consistency first, and then its completeness. Otherwise a reordered event would be
+        /// reported as missing.
+        /// </summary>
         public void Check()
         {
             if (!CheckStream()) { return; }
@@ -105,7 +111,7 @@ internal sealed class WatchRules
                 {
                     if (revision < last)
                     {
-                        return Accuse(
+                        return Report(
                             "bookmarkable",
                             $"it received a progress notice for revision {revision} after an event of revision {last}",
                             previous, by);
@@ -119,13 +125,13 @@ internal sealed class WatchRules
                 long told = events[0].Kv.Mod;
                 if (told < last)
                 {
-                    return Accuse("ordered", $"it received revision {told} after revision {last}", previous, by);
+                    return Report("ordered", $"it received revision {told} after revision {last}", previous, by);
                 }
 
-                if (told == last) { return Accuse("atomic", $"the events of revision {told} came in more than one response", previous, by); }
+                if (told == last) { return Report("atomic", $"the events of revision {told} came in more than one response", previous, by); }
                 if (told <= noticed)
                 {
-                    return Accuse(
+                    return Report(
                         "bookmarkable", $"it received revision {told} after a progress notice for revision {noticed}",
                         notice, by);
                 }
@@ -142,12 +148,12 @@ internal sealed class WatchRules
             {
                 if (!request.Span.Contains(e.Kv.Key) || (e.IsPut ? request.NoPut : request.NoDelete))
                 {
-                    return Accuse("filter", $"it received \"{e}\", which it did not request", by);
+                    return Report("filter", $"it received \"{e}\", which it did not request", by);
                 }
 
                 if (!seen.Add((e.Kv.Key, e.Kv.Mod, e.IsPut)) && changes.Count(c => c.Revision == e.Kv.Mod && c.Key == e.Kv.Key && c.IsPut == e.IsPut) < 2)
                 {
-                    return Accuse("unique", $"it received an event twice: {e}", previous, by);
+                    return Report("unique", $"it received an event twice: {e}", previous, by);
                 }
             }
 
@@ -165,7 +171,7 @@ internal sealed class WatchRules
         {
             if (revision < _from)
             {
-                return Accuse("resumable", $"it starts at revision {_from}, but received revision {revision}", by);
+                return Report("resumable", $"it starts at revision {_from}, but received revision {revision}", by);
             }
 
             if (_from == 0) { _from = revision; }
@@ -174,7 +180,7 @@ internal sealed class WatchRules
             return Compare(by, revision, events);
         }
 
-        // All changes below a revision should have been told by now.
+        // Advances to a revision. All earlier changes must have been delivered by now.
         private bool Skip(long revision, string rule, string what, EtcdOperation operation)
         {
             for (; _next < changes.Length && changes[_next].Revision < revision; _next++)
@@ -182,7 +188,7 @@ internal sealed class WatchRules
                 Change change = changes[_next];
                 if (_from > 0 && change.Revision >= _from && change.IsCertain)
                 {
-                    return Accuse(rule, $"{Name(change)} was not delivered. {what}", change.After.By, operation);
+                    return Report(rule, $"{Name(change)} was not delivered. {what}", change.After.By, operation);
                 }
             }
 
@@ -200,7 +206,7 @@ internal sealed class WatchRules
                 Change? change = Array.Find(made, c => c.Key == e.Kv.Key && c.IsPut == e.IsPut);
                 if (change is null)
                 {
-                    return Accuse(
+                    return Report(
                         "event nobody made", $"it received \"{e}\", but revision {revision} made no such change",
                         operation);
                 }
@@ -208,14 +214,14 @@ internal sealed class WatchRules
                 if (e.IsPut && change.After.Differs(e.Kv) is { } difference)
                 {
                     string rule = (e.Kv.Version == 1) != (e.Kv.Create == e.Kv.Mod) ? "isCreate" : "wrong version";
-                    return Accuse(rule, $"an event of revision {revision} shows {e.Kv.Key} with {difference}", change.After.By, operation);
+                    return Report(rule, $"an event of revision {revision} shows {e.Kv.Key} with {difference}", change.After.By, operation);
                 }
 
                 if (request.PrevKv && !ComparePrevious(operation, change, e)) { return false; }
             }
 
             Change? left = Array.Find(made, c => c.IsCertain && !events.Any(e => e.Kv.Key == c.Key && e.IsPut == c.IsPut));
-            return left is null || Accuse(
+            return left is null || Report(
                 "atomic", $"{Name(left)} was not delivered with the other changes of its revision",
                 left.After.By, operation);
         }
@@ -226,7 +232,7 @@ internal sealed class WatchRules
             if (e.Prev is null)
             {
                 return !before.IsPresent || compacted >= change.Revision
-                    || Accuse("prevKV", $"{e} came without the version before, which was of revision {before.Since}", before.By, operation);
+                    || Report("prevKV", $"{e} came without the version before, which was of revision {before.Since}", before.By, operation);
             }
 
             string? problem = !before.IsPresent ? "although there was none"
@@ -234,12 +240,12 @@ internal sealed class WatchRules
                 : e.Prev.Mod != before.Since ? $"but it was that of revision {before.Since}"
                 : before.Differs(e.Prev) is { } difference ? $"which has {difference}"
                 : null;
-            return problem is null || Accuse("prevKV", $"{e} came with {e.Prev} as the version before, {problem}", before.By, change.After.By, operation);
+            return problem is null || Report("prevKV", $"{e} came with {e.Prev} as the version before, {problem}", before.By, change.After.By, operation);
         }
 
         private static string Name(Change change) => $"revision {change.Revision}, {(change.IsPut ? "a put" : "the deletion")} of {change.Key},";
 
-        private bool Accuse(string rule, string what, params ReadOnlySpan<EtcdOperation?> operations)
+        private bool Report(string rule, string what, params ReadOnlySpan<EtcdOperation?> operations)
         {
             findings.Add($"watch: {rule}", $"A watch of {request.Span} broke the rule \"{rule}\": {what}.", [opened, .. operations]);
             return false;
