@@ -2,12 +2,12 @@ using Quorate.Core;
 
 namespace Quorate.Storage;
 
-/// <summary>Finds out what a file really holds, for recovery on a disk that has no room to write it again.</summary>
+/// <summary>Determines what a file holds on disk, for recovery on a disk too full to rewrite the file.</summary>
 internal static class DiskContent
 {
     /// <summary>
-    /// Syncs a file and drops it from the operating system's cache, so that whatever is read next is durable. A sync
-    /// alone proves nothing: after a failed one, Linux still shows bytes that it will never write.
+    /// Syncs a file and drops it from the page cache, so that whatever is read next is durable. A sync alone proves
+    /// nothing: after a failed fsync, Linux still returns bytes that it will never write.
     /// </summary>
     public static void Reveal(IFileSystem files, string path)
     {

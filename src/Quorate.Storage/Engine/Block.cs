@@ -4,54 +4,54 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// The bytes of one block, outside of the collector's heap: neither their number nor their coming and going is its work. Whoever
-/// reads them holds a reference; with the last one they go back to where they came from.
+/// The bytes of one block, in native memory so that they cost the garbage collector nothing. Each reader holds a
+/// reference. The last release returns the block to its pool, or frees it if it has none.
 /// </summary>
 internal sealed unsafe class Block : Shared
 {
-    private const int Grain = 1024; // So that blocks of nearly one size use each other's memory.
-    private const int FineGrain = 256; // A full block is a little longer than 4 KiB, and would waste most of a grain.
-    private const int ValueGrain = 64; // For shorter ones, which are mostly single values.
+    private const int Grain = 1024; // Blocks of similar sizes can reuse each other's memory.
+    private const int FineGrain = 256; // A full block slightly exceeds 4 KiB, and would waste most of a Grain.
+    private const int ValueGrain = 64; // For shorter blocks, which are mostly single values.
     private const int FineGrainAbove = 4096;
 
     private readonly BlockPool? _home;
     private byte* _bytes;
 
-    // Its bytes are not cleared.
+    // The memory is not zeroed.
     public Block(int length, BlockPool? home = null)
     {
         _home = home;
         Resize(length);
     }
 
-    // One that is dropped without its Release, as by a simulated crash, must not leak.
+    // A block that is dropped without Release, as in a simulated crash, must not leak.
     ~Block() => FreeMemory();
 
     public int Length { get; private set; }
 
-    // Bytes it has in its file, as its handle says.
+    // The length in the file, as in the block's handle.
     public int StoredLength { get; set; }
 
-    // Bytes of memory it takes.
+    // The number of bytes allocated.
     public int Capacity { get; private set; }
 
-    // The bytes; valid while a reference is held.
+    // Valid while a reference is held.
     public byte* Start => _bytes;
 
     public Span<byte> Span => new(_bytes, Length);
 
-    // True if its memory can hold so many bytes, and little stays unused.
+    // True if the allocation can hold this length without wasting much.
     public bool Fits(int length) =>
         length <= Capacity && Capacity - length < Math.Clamp(length / 4, ValueGrain, Grain);
 
-    // For its pool only, when nobody holds it.
+    // Only the pool calls this, on a block without references.
     public void Reuse(int length)
     {
         Renew();
         Resize(length);
     }
 
-    // Forgets the checksum behind the bytes, once it was checked.
+    // Removes the trailer after the checksum has been verified.
     public void Truncate(int length)
     {
         Invariant.Holds(length <= Length, $"{length} of {Length}");
@@ -72,7 +72,7 @@ internal sealed unsafe class Block : Shared
         else { FreeMemory(); }
     }
 
-    // What was in it is lost.
+    // The content is not preserved.
     private void Resize(int length)
     {
         Invariant.Holds(length >= 0, $"a block of {length} bytes");
@@ -89,17 +89,17 @@ internal sealed unsafe class Block : Shared
     }
 }
 
-/// <summary>Blocks that nobody holds, to be used again: a reader that misses the cache takes the memory of what was evicted.</summary>
+/// <summary>Unreferenced blocks, kept so that a cache miss can reuse the memory of an evicted block.</summary>
 internal sealed class BlockPool
 {
-    private const int MostKept = 8;              // As many as may be out at once for a while, on a few threads.
-    private const int MostBytesKept = 64 * 1024; // In one block: those of single large values are freed.
+    private const int MostKept = 8;              // Enough for the reads of a few threads.
+    private const int MostBytesKept = 64 * 1024; // Per block. The memory of large values is freed.
 
     private readonly Block?[] _kept = new Block?[MostKept];
     private readonly object _gate = new();
     private int _count;
 
-    // A block with one reference, the caller's.
+    // Returns a block with one reference, which the caller owns.
     public Block Rent(int length)
     {
         Block? block = null;

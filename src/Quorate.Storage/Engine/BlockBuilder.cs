@@ -3,18 +3,18 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Builds a block: sorted records, each without the bytes its key shares with the key before; every sixteenth stands whole
-/// (a restart), and the restarts' offsets at the end allow a binary search.
+/// Builds a block of sorted records. Each key omits the prefix that it shares with the previous key, except at a
+/// restart point (every 16th record). The offsets of the restart points allow a binary search.
 /// </summary>
 /// <remarks>
-/// Record: shared varint | rest varint | value length + 1 varint, 0 for a deleted key | rest of the key | value. Where the value is elsewhere, its place stands for it, and
-/// <see cref="Elsewhere"/> is added to the length.
-/// Then the restarts' offsets, u32 each, and their count, u32.
+/// Record: shared varint | rest varint | value length + 1 varint, 0 for a tombstone | rest of the key | value.
+/// If the value is in a value file, a pointer replaces it and <see cref="Elsewhere"/> is added to the length. The block
+/// ends with the restart offsets, u32 each, and their count, u32.
 /// </remarks>
 internal sealed class BlockBuilder
 {
-    internal const int RestartInterval = 16; // As in LevelDB: about one byte of key saved for each byte of index.
-    internal const int Elsewhere = 1 << 30; // No value is so long.
+    internal const int RestartInterval = 16; // As in LevelDB.
+    internal const int Elsewhere = 1 << 30; // Exceeds the length of every value.
 
     private readonly ByteWriter _bytes = new(4096);
     private readonly ByteWriter _lastKey = new();
@@ -22,7 +22,7 @@ internal sealed class BlockBuilder
 
     public int Count { get; private set; }
 
-    // Bytes of the block if it were finished now.
+    // The size of the block if it were finished now.
     public int Bytes => _bytes.Length + ((_restarts.Count + 1) * sizeof(uint));
 
     public ReadOnlySpan<byte> LastKey => _lastKey.Written;
@@ -44,7 +44,7 @@ internal sealed class BlockBuilder
         Count++;
     }
 
-    // The finished block; valid until the next Clear.
+    // The result is valid until the next Clear.
     public ReadOnlySpan<byte> Finish()
     {
         foreach (int restart in _restarts) { _bytes.U32((uint)restart); }

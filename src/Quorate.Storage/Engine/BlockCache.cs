@@ -4,24 +4,25 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Verified blocks in native memory, up to a budget of bytes; shared by all engines of a node and by all threads. A clock's hand
-/// goes round them and evicts who has no chance left: each use gives one, up to three, each passing of the hand takes one.
-/// What a scan reads comes in without a chance and what a point read asks for with one, so that a scan drives out other scans first.
-/// Blocks of engines with <see cref="EngineKeys.HasCacheReserve"/> are not evicted while they fill an eighth or less.
+/// A cache of verified blocks in native memory, shared by all engines and threads of a node. It evicts with a clock:
+/// each hit gives a block one more chance, up to three, and each pass of the clock hand takes one away. A block enters
+/// with no chance from a scan and with one from a point read, so scans mostly evict other scans. Blocks of engines with
+/// <see cref="EngineKeys.HasCacheReserve"/> are spared while they fill an eighth or less.
 /// </summary>
 /// <remarks>
-/// Generalized CLOCK (Smith, "Sequentiality and prefetching in database systems", 1978): nearly LRU, but a hit changes one number.
-/// A block that is evicted while somebody reads it stays until it is let go; it does not count as part of the budget then.
+/// Generalized CLOCK (Smith, "Sequentiality and prefetching in database systems", 1978) approximates LRU, but a hit
+/// changes only one counter. An evicted block stays in memory until its last reader releases it, and does not count
+/// toward the budget meanwhile.
 /// </remarks>
 public sealed class BlockCache
 {
-    private const int ShardCount = 16; // So that readers seldom wait for each other.
+    private const int ShardCount = 16; // Reduces lock contention.
     private const int MostLentPart = 4;
     private const int KeptPart = 4;
     private const int ReservedPart = 8;
     private const ulong ReservedFile = 1UL << 63;
     private const int MostChances = 3;
-    private const int ThirstPerMiss = 16; // As much as that many hits still it: from one miss in 17 on it grows.
+    private const int ThirstPerMiss = 16; // A hit subtracts 1, so the score grows above a miss rate of 1 in 17.
     private const int Thirsty = 8 * ThirstPerMiss;
     private const int MostThirst = 8 * Thirsty;
 
@@ -31,10 +32,10 @@ public sealed class BlockCache
     private readonly long _bytes;
     private long _lent;
     private long _yielded;
-    private int _thirst; // A hint: threads may lose each other's steps, or see them late.
+    private int _thirst; // Only a hint: it is not synchronized, so updates may be lost or late.
 
     /// <summary>Creates an empty cache.</summary>
-    /// <param name="bytes">Most bytes of blocks it keeps; 0 keeps none.</param>
+    /// <param name="bytes">The capacity in bytes; 0 disables caching.</param>
     public BlockCache(long bytes)
     {
         Invariant.Holds(bytes >= 0, $"a cache of {bytes} bytes");
@@ -42,7 +43,7 @@ public sealed class BlockCache
         for (int i = 0; i < ShardCount; i++) { _shards[i] = new Shard(bytes / ShardCount); }
     }
 
-    /// <summary>Bytes of all blocks in it.</summary>
+    /// <summary>The total size of the cached blocks.</summary>
     public long Bytes
     {
         get
@@ -53,7 +54,9 @@ public sealed class BlockCache
         }
     }
 
-    /// <summary>Blocks found in it since it was created; like <see cref="Misses"/> without what merges ask for.</summary>
+    /// <summary>
+    /// The number of cache hits. Like <see cref="Misses"/>, it excludes the reads of background jobs.
+    /// </summary>
     public long Hits
     {
         get
@@ -64,7 +67,7 @@ public sealed class BlockCache
         }
     }
 
-    /// <summary>Blocks asked for but not found since it was created.</summary>
+    /// <summary>The number of cache misses.</summary>
     public long Misses
     {
         get
@@ -75,12 +78,14 @@ public sealed class BlockCache
         }
     }
 
-    /// <summary>True while more than a few of the blocks asked for are missing: then it pays to let the disk begin early with what will be read.</summary>
+    /// <summary>True while the recent miss rate is high enough for prefetching from disk to pay.</summary>
     public bool IsThirsty => _thirst >= Thirsty;
 
     private long ShardBudget => Math.Max(_bytes - _lent - _yielded, (_bytes - _lent) / KeptPart) / ShardCount;
 
-    /// <summary>Leaves so many bytes of its budget unused from now on, but keeps a quarter. Any thread.</summary>
+    /// <summary>
+    /// Leaves this many bytes of the budget unused from now on, but keeps at least a quarter. Thread-safe.
+    /// </summary>
     public void Yield(long bytes)
     {
         using (Exclusive.Enter(_gate))
@@ -90,7 +95,7 @@ public sealed class BlockCache
         }
     }
 
-    // Gives a part of the budget to something else, or takes it back. False if that were too much.
+    // Changes the part of the budget that a record cache borrows. Returns false if too much would be lent.
     internal bool TryLend(long before, long now)
     {
         using (Exclusive.Enter(_gate))
@@ -102,13 +107,14 @@ public sealed class BlockCache
         }
     }
 
-    // A number for one opened file; file numbers alone are not unique among engines.
+    // Returns a cache id for one open file, because file numbers are not unique across engines.
     internal ulong NewFile(bool hasReserve)
     {
         using (Exclusive.Enter(_gate)) { return ++_files | (hasReserve ? ReservedFile : 0); }
     }
 
-    // A block with a reference for the caller, or null. What is only passed by counts neither as found nor as missed, nor as used.
+    // Returns the block with a reference for the caller, or null. A job's lookup counts as neither a hit nor a miss,
+    // and gives the block no further chance.
     internal Block? Find(ulong file, long offset, bool isPassed = false)
     {
         var key = new BlockKey(file, offset);
@@ -127,17 +133,17 @@ public sealed class BlockCache
         return ShardOf(key).Contains(key);
     }
 
-    // Memory for a block that is to be read.
+    // The pool that provides the memory for reading this block.
     internal BlockPool PoolFor(ulong file, long offset) => ShardOf(new BlockKey(file, offset)).Pool;
 
-    // Keeps a block, with a reference of its own.
+    // The cache takes its own reference.
     internal void Add(ulong file, long offset, Block block, bool isScanned, int overhead = 0)
     {
         var key = new BlockKey(file, offset);
         ShardOf(key).Add(key, block, isScanned ? 0 : 1, block.Capacity + overhead);
     }
 
-    // Drops the blocks of a file that is never read again. Each takes the lock again, so readers wait for one at most.
+    // Drops the blocks of a file that is never read again. It takes the lock once per block, so readers wait little.
     internal void DropFile(ulong file)
     {
         foreach (Shard shard in _shards)
@@ -167,14 +173,14 @@ public sealed class BlockCache
         private const int NoSlot = -1;
 
         private readonly Dictionary<BlockKey, int> _slotOf = new(new KeyComparer());
-        private readonly Dictionary<ulong, int> _newestOf = []; // By file: where the list of its slots begins.
+        private readonly Dictionary<ulong, int> _newestOf = []; // By file: the head of the list of its slots.
         private readonly List<Slot> _slots = [];
         private readonly Stack<int> _empty = [];
         private readonly object _gate = new();
         private int _hand;
         private long _reservedBytes;
 
-        // Too many blocks go when the next one comes.
+        // After the budget is lowered, the next Add evicts the excess.
         public long Budget { get; set; } = budget;
 
         public BlockPool Pool { get; } = new();
@@ -223,7 +229,7 @@ public sealed class BlockCache
 
         public void Add(BlockKey key, Block block, int chances, int bytes)
         {
-            long budget = Budget; // Another thread may lower it meanwhile: then there would be nothing left to evict, and no end.
+            long budget = Budget; // Read once: another thread may lower it, and eviction must terminate.
             if (bytes > budget) { return; }
             using (Exclusive.Enter(_gate))
             {

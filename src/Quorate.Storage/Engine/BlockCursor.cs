@@ -4,8 +4,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Walks a block whose checksum was right, and holds it meanwhile. What is malformed all the same is damage, never a crash of the
-/// reader.
+/// Iterates over a block with a valid checksum, and holds a reference to it. Malformed content is reported as
+/// corruption and never crashes the reader.
 /// </summary>
 internal sealed unsafe class BlockCursor
 {
@@ -14,12 +14,12 @@ internal sealed unsafe class BlockCursor
     private string _path = "";
     private int _end;           // Where the records end and the restarts begin.
     private int _restarts;
-    private int _record = -1;   // Offset of the record it stands on; -1: none.
-    private int _next;          // Offset of the record behind it.
+    private int _record = -1;   // The offset of the current record, or -1.
+    private int _next;          // The offset of the next record.
     private byte[] _key = new byte[64];
     private int _keyLength;
     private int _value;
-    private int _valueLength;   // -1: the key was deleted.
+    private int _valueLength;   // -1 for a tombstone.
     private bool _isElsewhere;
 
     public long BlockOffset { get; private set; } = -1;
@@ -28,14 +28,14 @@ internal sealed unsafe class BlockCursor
 
     public ReadOnlySpan<byte> Key => _key.AsSpan(0, _keyLength);
 
-    // Readable while the block is held, here or elsewhere.
+    // Valid while any reference to the block is held.
     public ReadOnlySpan<byte> Value => At(_value, Math.Max(0, _valueLength));
 
     public Block Block => _held!;
 
     public bool IsTombstone => _valueLength < 0;
 
-    // True if the value is but the place of the real one.
+    // True if Value is a pointer into a value file.
     public bool IsElsewhere => _isElsewhere;
 
     // Moves to another block, and takes over the caller's reference.
@@ -59,7 +59,7 @@ internal sealed unsafe class BlockCursor
         _end = bytes.Length - ((_restarts + 1) * sizeof(uint));
     }
 
-    // Lets go of the block, so that nothing is reused for another file.
+    // Releases the block, so that it is not mistaken for the block at the same offset of another file.
     public void Clear()
     {
         Block? held = _held;
@@ -102,7 +102,7 @@ internal sealed unsafe class BlockCursor
     public void Next()
     {
         int record = _next;
-        _record = -1; // Until the whole record was found to be sound: none of its bytes are looked at before.
+        _record = -1; // The cursor is invalid until the whole record has been validated.
         if (record >= _end) { return; }
         int at = record;
         int shared = Number(ref at);
@@ -136,7 +136,7 @@ internal sealed unsafe class BlockCursor
         if (_next != before) { throw Damage("restarts and records disagree"); }
     }
 
-    // Nothing checks the bounds here: whoever calls has done so.
+    // The caller has checked the bounds.
     private ReadOnlySpan<byte> At(int offset, int length) => new(unchecked(_bytes + offset), length);
 
     private CorruptFileException Damage(string defect) => new(_path, BlockOffset, defect);
@@ -160,7 +160,7 @@ internal sealed unsafe class BlockCursor
         do { Next(); } while (_record < record);
     }
 
-    // The last restart whose key is before the given one; the first restart if none is.
+    // Returns the last restart point whose key is less than the given key, or else the first one.
     private int LastRestartBefore(ReadOnlySpan<byte> key)
     {
         int low = 0;
@@ -184,7 +184,7 @@ internal sealed unsafe class BlockCursor
         return shared == 0 && length <= _end - at ? At(at, length) : throw Damage($"restart {number} does not stand whole");
     }
 
-    // A varint of at most 31 bits.
+    // Reads a varint of at most 31 bits.
     private int Number(ref int at)
     {
         uint value = 0;

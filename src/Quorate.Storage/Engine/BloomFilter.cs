@@ -6,9 +6,12 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Says of a key's prefix "not in this file" or "perhaps" (Bloom, 1970; double hashing as in Kirsch and Mitzenmacher, 2006).
+/// A Bloom filter of key prefixes (Bloom, 1970), with double hashing (Kirsch and Mitzenmacher, 2006).
 /// </summary>
-/// <remarks>Block: number of probes u8, 0 for no filter | bits. The hash is part of the format: it never changes.</remarks>
+/// <remarks>
+/// Block: number of probes u8, 0 for no filter | bits. The hash function is part of the file format and must never
+/// change.
+/// </remarks>
 internal static class BloomFilter
 {
     public static ulong Hash(ReadOnlySpan<byte> prefix)
@@ -76,7 +79,7 @@ internal static class BloomFilter
 
     private static ulong Step(ulong hash) => BitOperations.RotateLeft(hash, 32) | 1;
 
-    // The high half of a product spreads evenly without a division.
+    // The high half of the product maps the hash to a bit without a division.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Bit(ulong at, int bytes) => Math.BigMul(at, (ulong)bytes * 8, out _);
 

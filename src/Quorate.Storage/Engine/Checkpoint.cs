@@ -3,7 +3,9 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>A consistent set of files, kept on disk until this is disposed (on the owner's thread), whatever is compacted meanwhile.</summary>
+/// <summary>
+/// A consistent set of files that stays on disk, despite compactions, until the owner's thread disposes the checkpoint.
+/// </summary>
 public abstract class EngineCheckpoint : IDisposable
 {
     /// <summary>The last entry whose effects the files contain.</summary>
@@ -16,20 +18,25 @@ public abstract class EngineCheckpoint : IDisposable
     public abstract ReadOnlyMemory<byte> Manifest { get; }
 
     /// <summary>
-    /// Makes a directory that can be opened as an engine, of links to these files: in no time, and without space for them. Neither
-    /// engine notices what becomes of the other. Any thread, before this is disposed.
+    /// Creates an independent engine in a directory by hard-linking these files. Where links are impossible, it copies
+    /// them. Any thread may call it before the checkpoint is disposed.
     /// </summary>
     /// <param name="directory">
-    /// New or empty, and beside the engine's. It is an engine, and durable, when this returns; after a crash it is one if it has a manifest.
+    /// A new or empty directory next to the engine's. It holds a durable engine when this method returns. After a
+    /// crash, it holds one only if it has a manifest.
     /// </param>
-    /// <param name="lower">Only keys from this one on can be seen there.</param>
-    /// <param name="upper">Only keys before this one; empty: to the last.</param>
-    /// <param name="at">What the engine there is to stand at, if none of these keys was written after that; null: <see cref="Position"/>.</param>
+    /// <param name="lower">The inclusive lower bound of the keys that the new engine sees.</param>
+    /// <param name="upper">The exclusive upper bound; empty for none.</param>
+    /// <param name="at">
+    /// The position of the new engine; null for <see cref="Position"/>. No key within the bounds may have been written
+    /// after it.
+    /// </param>
     /// <remarks>
-    /// So an engine is split in two, which share the files that have keys of both until merges rewrite them (at the latest those of
-    /// <see cref="StorageEngine.RequestReclaim"/>). Keys with the same filter prefix belong on the same side.
+    /// A split calls this once for each half. The halves share the files that have keys of both until compactions
+    /// rewrite them, at the latest after <see cref="StorageEngine.RequestReclaim"/>. Keys with the same filter prefix
+    /// must be in the same half.
     /// </remarks>
-    /// <exception cref="DiskException">The disk refused. What was made is of no use.</exception>
+    /// <exception cref="DiskException">An I/O operation failed. The new directory is unusable.</exception>
     public abstract void LinkTo(string directory, ReadOnlySpan<byte> lower = default, ReadOnlySpan<byte> upper = default, LogPosition? at = null);
 
     /// <inheritdoc/>
@@ -39,7 +46,7 @@ public abstract class EngineCheckpoint : IDisposable
 /// <summary>A checkpoint of an engine's flushed state.</summary>
 internal sealed class Checkpoint : EngineCheckpoint
 {
-    private const int CopyBytes = 1024 * 1024; // Read and written at a time.
+    private const int CopyBytes = 1024 * 1024; // The size of the copy buffer.
 
     private readonly EngineContext _context;
     private readonly ManifestEdit _whole;
@@ -84,7 +91,7 @@ internal sealed class Checkpoint : EngineCheckpoint
         EngineFiles.CreateDirectory(_context.Files, directory);
         foreach (string name in names) { LinkOrCopy(EngineFiles.PathOf(_context.Directory, name), EngineFiles.PathOf(directory, name)); }
 
-        // Files first: a manifest never names what is not there.
+        // The files must be durable before a manifest names them.
         _context.Files.SyncDirectory(directory);
         ManifestWriter.WriteFirst(_context.Files, directory, generation: 0, _whole with { Added = tables, Position = at ?? Position });
     }

@@ -2,11 +2,13 @@ using System.Collections.Immutable;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Which files are to be merged. All are of one set of tables, which the job holds.</summary>
+/// <summary>
+/// The plan of one compaction. All its files belong to one <see cref="TableSet"/>, which the job holds.
+/// </summary>
 internal sealed class Compaction
 {
     private readonly ImmutableArray<ImmutableArray<TableFile>> _inputs; // By level; level 0 newest first.
-    private readonly ImmutableArray<ImmutableArray<TableFile>> _others; // By level, those that take no part.
+    private readonly ImmutableArray<ImmutableArray<TableFile>> _others; // By level: the files that are not inputs.
 
     public Compaction(TableSet tables, int fromLevel, int toLevel, ImmutableArray<ImmutableArray<TableFile>> inputs)
     {
@@ -38,17 +40,17 @@ internal sealed class Compaction
 
     public byte[] End { get; }
 
-    // True if no file below holds keys of the range: a deleted key has nothing left to hide. Of level 0 the older files that hold
-    // such keys take part, but in a merge within it.
+    // True if no lower level overlaps the key range, so tombstones can be dropped. Older overlapping files of level 0
+    // are always inputs, except in a compaction within level 0, which is never bottommost.
     public bool IsBottommost { get; }
 
-    // A single file that meets none below: it can change its level without being rewritten.
+    // A trivial move: a single file that overlaps none in the target level can move there without being rewritten.
     public bool IsMove => Inputs.Length == 1 && Skipped.IsEmpty;
 
-    // Deleted ranges, or many deleted keys, that have nothing left to hide: they are dropped when the files are rewritten.
+    // True if the inputs have range tombstones, or many point tombstones, that a rewrite would drop.
     public bool HasIdleDeletions => IsBottommost && Inputs.Any(static table => !table.Ranges.IsEmpty || table.Properties.Tombstones > table.Info.Records / 8);
 
-    // Those that the results will meet when they go down; of a merge within level 0, none yet.
+    // The files of the next non-empty level below the target (LevelDB's grandparents). None if the target is level 0.
     public ImmutableArray<TableFile> Below => ToLevel == 0 ? [] : _others.Skip(ToLevel + 1).FirstOrDefault(static level => !level.IsEmpty, []);
 
     public long Bytes => Inputs.Sum(static table => table.LevelBytes);
@@ -63,13 +65,13 @@ internal sealed class Compaction
         return ReservedNumbers(Bytes, options) + Skipped.Length + (int)(records / options.SkipRecords);
     }
 
-    // All records that are to be kept or deleted, and the ranges that older files still have to be told of.
+    // Returns a cursor over the input records, tombstones included, and the deleted ranges that the outputs must keep.
     public MergingCursor OpenCursor(out KeyRanges ranges)
     {
         var sources = new List<SourceCursor>();
         KeyRanges all = KeyRanges.None;
 
-        // What higher levels have deleted here goes too. They keep their ranges as long as anything older is below.
+        // Ranges in higher levels drop records too. Those levels keep their ranges while anything older lies below.
         KeyRanges above = RangesAbove();
         if (!above.IsEmpty) { sources.Add(new LevelCursor([], BlockUse.Pass, above)); }
         foreach (TableFile table in _inputs[0])
@@ -90,8 +92,9 @@ internal sealed class Compaction
         return new([.. sources]);
     }
 
-    // True if no file outside of this merge holds a record that begins with the prefix. Above, too: keys of one prefix are not all
-    // in one file, nor go down together, so that what is older by the machine's own order may lie above what is newer.
+    // True if no file outside this compaction may hold a key with the prefix. Higher levels count too: the keys of one
+    // prefix can span files that move down separately, so a version that the state machine regards as older may lie
+    // above a newer one.
     public bool HoldsAllOf(ReadOnlySpan<byte> prefix)
     {
         ulong hash = BloomFilter.Hash(prefix);
@@ -102,7 +105,7 @@ internal sealed class Compaction
 
         foreach (ImmutableArray<TableFile> level in _others.AsSpan()[1..])
         {
-            // More than one file of a level may: the prefix's keys may end one and begin the next.
+            // The keys of a prefix may span several files of a level.
             for (int at = TableSet.FirstNotBefore(level, prefix); at < level.Length && StartsAtOrBefore(level[at].Info.Smallest, prefix); at++)
             {
                 if (level[at].MayContain(hash)) { return false; }
@@ -123,7 +126,7 @@ internal sealed class Compaction
         return above;
     }
 
-    // True if a file below may have keys of the range. There may be many of both.
+    // True if a file below the target level overlaps the range.
     private bool HidesSomething(KeyRange range)
     {
         foreach (ImmutableArray<TableFile> level in _others.AsSpan()[(ToLevel + 1)..])
@@ -138,11 +141,11 @@ internal sealed class Compaction
     private static bool MayHold(TableFile table, ReadOnlySpan<byte> prefix, ulong hash) =>
         StartsAtOrBefore(table.Info.Smallest, prefix) && prefix.SequenceCompareTo(table.Info.End) < 0 && table.MayContain(hash);
 
-    // True unless all keys from this one on are behind those with the prefix.
+    // True unless the key is greater than every key that has the prefix.
     public static bool StartsAtOrBefore(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix) =>
         key[..Math.Min(key.Length, prefix.Length)].SequenceCompareTo(prefix) <= 0;
 
-    // Twice as many files as the input would fill, and some: outputs are seldom larger than what they came from.
+    // Twice as many file numbers as the input would fill, plus a margin. Outputs are seldom larger than their inputs.
     public static int ReservedNumbers(long inputBytes, EngineOptions options) => (int)Math.Min(1_000_000, 16 + (2 * inputBytes / options.FileBytes));
 
     public static (byte[] Smallest, byte[] End) RangeOf(ImmutableArray<TableFile> tables)

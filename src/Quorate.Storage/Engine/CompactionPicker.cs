@@ -2,13 +2,16 @@ using System.Collections.Immutable;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Decides which files are merged next. Depends on nothing but the files and the sizes, so the plan can be tested without a disk.</summary>
+/// <summary>
+/// Chooses the next compaction. It uses only the metadata of the files and the options, and reads no blocks.
+/// </summary>
 internal static class CompactionPicker
 {
-    private const int DearFactor = 4; // Bytes of the base rewritten for each of level 0 above which it waits and is merged within itself.
+    // Level 0 is compacted within itself if each of its bytes would rewrite more than this many bytes of the base.
+    private const int DearFactor = 4;
     private const int OverheadPart = 16; // Of a full file: the fixed cost of a compaction, where files are grouped.
 
-    // The merge that is needed most, or null.
+    // Returns the compaction of the level with the highest score, or null if no level has reached its target.
     public static Compaction? Pick(TableSet tables, EngineOptions options)
     {
         LevelShape shape = ShapeOf(tables, options);
@@ -46,7 +49,7 @@ internal static class CompactionPicker
         return ScoreOf(tables, 0, shape, options) > 999 ? tables.Levels[NextUsed(tables, 0, shape.Base)] : [];
     }
 
-    // Bytes that the levels hold beyond what they should: they will be merged though nothing more is written.
+    // The compaction debt: the bytes by which the levels exceed their targets, plus level 0 if it is due.
     public static long DebtOf(TableSet tables, EngineOptions options)
     {
         LevelShape shape = ShapeOf(tables, options);
@@ -55,19 +58,19 @@ internal static class CompactionPicker
         return (long)debt;
     }
 
-    // Everything into one level, the lowest in use. Null if there is nothing.
+    // Compacts all files into the lowest level in use. Returns null if there are no files.
     public static Compaction? PickAll(TableSet tables)
     {
         int first = NextUsed(tables, -1, TableSet.LevelCount);
         return first == TableSet.LevelCount ? null : new(tables, first, LowestOf(tables), tables.Levels);
     }
 
-    // The first file of a level that is older than a number, to be merged into the next level that has files, or rewritten where it
-    // is if there is none. All of level 0 at once. Null if all are newer.
+    // Picks the first file of a level whose number is below the limit, or returns null. The file goes to the next
+    // non-empty level, or is rewritten in place if there is none. Level 0 is compacted as a whole.
     public static Compaction? PickOld(TableSet tables, int level, ulong before) =>
         tables.Levels[level].FirstOrDefault(table => table.Info.Number < before) is { } old ? Rewrite(tables, level, old) : null;
 
-    // A file with deleted ranges, to go down, if such ranges hide much of value files.
+    // Picks a file with deleted ranges, if such ranges hide a large part of the value files.
     public static Compaction? PickHiding(TableSet tables)
     {
         for (int level = 0; tables.HidesValues && (level == 0 || !tables.IsLowest(level)); level++)
@@ -78,7 +81,7 @@ internal static class CompactionPicker
         return null;
     }
 
-    // Files at the bottom of which newer deleted ranges hide most, to be rewritten without that.
+    // Picks bottom files that newer deleted ranges mostly hide, to rewrite them without the hidden records.
     public static Compaction? PickHidden(TableSet tables) =>
         tables.MostlyHidden.IsEmpty ? null : Merge(tables, TableSet.Bottom, tables.MostlyHidden, TableSet.Bottom);
 
@@ -88,8 +91,8 @@ internal static class CompactionPicker
         return Merge(tables, level, level == 0 ? tables.Levels[0] : [file], toLevel);
     }
 
-    // Thousandths of what the level should hold. Level 0 counts by its runs, for the sake of readers; by its files, which cost memory
-    // though they may be one run; and by its bytes.
+    // The size of a level in thousandths of its target. Level 0 is scored by its runs, which slow down reads; by its
+    // files, which take memory even if they form one run; and by its bytes.
     private static Int128 ScoreOf(TableSet tables, int level, LevelShape shape, EngineOptions options)
     {
         if (level == 0)
@@ -98,7 +101,7 @@ internal static class CompactionPicker
             return Int128.Max(count * 1000 / options.Level0Files, (Int128)tables.BytesOf(level) * 1000 / options.Level1Bytes);
         }
 
-        // Files above the base are from when there was more data: they go when nothing else is to do.
+        // Files above the base level remain from when the store was larger. They are always due, at a low priority.
         Int128 weight = tables.WeightOf(level);
         return weight == 0 ? 0 : level < shape.Base ? Int128.Max(1000, weight * 1000 / options.Level1Bytes) : weight * 1000 / shape.TargetOf(level);
     }
@@ -116,7 +119,7 @@ internal static class CompactionPicker
         return isDear && tables.Level0Runs > 1 ? Merge(tables, 0, NewestRuns(tables), 0) : down;
     }
 
-    // A file of good size that no other meets, as ascending keys give them, goes down alone: it need not be rewritten.
+    // Finds a large file that overlaps no other, as ascending keys produce. It can move down without being rewritten.
     private static Compaction? LoneFile(TableSet tables, EngineOptions options, int toLevel)
     {
         foreach (TableFile table in tables.Levels[0])
@@ -130,7 +133,7 @@ internal static class CompactionPicker
         return null;
     }
 
-    // The file that most others lie under, and whatever is connected with it.
+    // Returns the top file of the deepest stack in level 0, and all files connected to it by overlap.
     private static ImmutableArray<TableFile> Deepest(TableSet tables)
     {
         ImmutableArray<TableFile> connected = [tables.Runs[0][0]];
@@ -142,8 +145,8 @@ internal static class CompactionPicker
         }
     }
 
-    // The newest runs, at least two, as long as the next is not much larger than those before it together: so each byte is rewritten
-    // only a few times, while the run grows to be worth its merge with the base.
+    // Returns the newest runs: at least two, and more while the next is at most twice as large as those chosen. Each
+    // byte is thus rewritten only a few times until the run is large enough for a compaction into the base level.
     private static ImmutableArray<TableFile> NewestRuns(TableSet tables)
     {
         int count = 0;
@@ -158,8 +161,9 @@ internal static class CompactionPicker
         return [.. tables.Levels[0].Where(table => chosen.Contains(table.Info.Number))];
     }
 
-    // The file that costs least for what it brings down. Skipping leaves small files in the base level. Neighbors go
-    // down together, up to the size of one file, and a fixed cost favors large groups: lower levels keep large files.
+    // Picks the files that cost the least per byte moved down. Skipping leaves small files in the base level. Neighbors
+    // go down together, up to the size of one file, and a fixed cost favors large groups, so lower levels keep large
+    // files.
     private static Compaction PickFiles(TableSet tables, EngineOptions options, int from, int to)
     {
         ImmutableArray<TableFile> upper = tables.Levels[from];
@@ -215,7 +219,7 @@ internal static class CompactionPicker
         return new(tables, from, to, [.. inputs]);
     }
 
-    // The first level below that has files or, empty or not, is this one.
+    // Returns the first non-empty level below the given one, or the limit if that comes first.
     private static int NextUsed(TableSet tables, int level, int atMost)
     {
         do { level++; }
@@ -230,7 +234,7 @@ internal static class CompactionPicker
         return level == 0 ? TableSet.Bottom : level;
     }
 
-    // Those that meet the range from the first of some files to the end of the last.
+    // Returns the tables that overlap the whole key range spanned by the others.
     private static ImmutableArray<TableFile> Overlapping(ImmutableArray<TableFile> tables, ImmutableArray<TableFile> others)
     {
         (byte[] smallest, byte[] end) = Compaction.RangeOf(others);

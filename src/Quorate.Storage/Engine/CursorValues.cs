@@ -38,7 +38,7 @@ internal sealed class CursorValues(bool fillsCache)
         return _current!.Span[ValueFormat.PrefixBytes..];
     }
 
-    // The same without decompression, and past the cache.
+    // Returns the value as it is stored, without decompressing it. It bypasses the cache.
     public ReadOnlySpan<byte> ReadStored(TableFile table, ValuePlace place)
     {
         int index = table.IndexOf(place);

@@ -33,7 +33,7 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
     /// <summary>Counts steps over deleted rows. Any thread.</summary>
     public void Skipped(int steps) => Skips += steps;
 
-    /// <summary>A cursor makes use of the runs. Any thread.</summary>
+    /// <summary>Records that a cursor has used the runs. Any thread.</summary>
     public void Used() => _unusedPeriods = 0;
 
     /// <summary>Forgets runs that no cursor has used for several calls, because each put has to look at them.</summary>
@@ -55,7 +55,9 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
     public ReadOnlySpan<byte> Behind(ReadOnlySpan<byte> key) =>
         DeadRuns.Find(Runs, key, out _, out _) is { } found ? found.Run.Upper : key;
 
-    /// <summary>Takes a range without a live row as of a sequence number. Any thread, unless it is the owner.</summary>
+    /// <summary>
+    /// Records a range that has no live row as of a sequence number. Views may call it on any thread.
+    /// </summary>
     public void Found(KeyRange run, ulong sequence, DeadRunHints reader)
     {
         if (reader.IsOwner && sequence == ownerSequence())
@@ -78,7 +80,9 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
     public DeadRuns? RunsFor(DeadRunHints reader, ulong sequence) =>
         _reported is { } reported && reported.Sequence == sequence && !reader.IsOwner ? reported.Runs : reader.Runs;
 
-    /// <summary>Takes the reports. The owner walks a run again if it has written since the reader saw it.</summary>
+    /// <summary>
+    /// Adds the reported runs. If the owner has written since a report's view, it scans that run again.
+    /// </summary>
     public void TakeReports(ReadState state)
     {
         if (_reports is null) { return; }
@@ -104,7 +108,7 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
         return true;
     }
 
-    // Adds what is dead of a range now. Returns the part for which the steps did not suffice.
+    // Adds the parts of a range that are dead now. Returns the part left unchecked when the steps ran out.
     private KeyRange? Check(ReadState state, KeyRange range, ref int steps)
     {
         MergingCursor rows = state.OpenCursor(ownerSequence(), range.Lower, range.Upper, Runs);
@@ -146,7 +150,7 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
         if (Behind(run.Lower).SequenceCompareTo(run.Upper) < 0) { Insert(run); }
     }
 
-    // Puts cut runs into pieces that no cursor needs. A full index therefore starts again.
+    // Puts split runs into fragments that no cursor needs, so a full index is cleared.
     private void Insert(KeyRange run)
     {
         Runs = DeadRuns.With(Runs, run, _random.Next());

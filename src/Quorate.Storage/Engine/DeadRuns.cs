@@ -1,8 +1,8 @@
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Ranges of keys in which every row is deleted, apart from each other. An immutable treap: a view keeps the tree of
-/// its publish while the owner goes on. Null is the empty tree.
+/// Disjoint key ranges in which every row is deleted. The treap is immutable, so a view keeps the tree of its publish
+/// while the owner continues to write. Null is the empty tree.
 /// </summary>
 internal sealed class DeadRuns(KeyRange run, ulong priority, DeadRuns? left, DeadRuns? right)
 {
@@ -33,12 +33,12 @@ internal sealed class DeadRuns(KeyRange run, ulong priority, DeadRuns? left, Dea
         return tree;
     }
 
-    /// <summary>True if a run has keys of a range. An empty upper bound is no bound.</summary>
+    /// <summary>True if a run overlaps the range. An empty upper bound means no bound.</summary>
     public bool Meet(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
         Find(this, lower, out _, out DeadRuns? behind) is not null
         || (behind is not null && (upper.IsEmpty || upper.SequenceCompareTo(behind.Run.Lower) > 0));
 
-    /// <summary>Adds a run, and unites it with those that it overlaps or touches.</summary>
+    /// <summary>Adds a run, and merges it with the runs that it overlaps or touches.</summary>
     public static DeadRuns? With(DeadRuns? tree, KeyRange run, ulong priority)
     {
         if (run.Lower.AsSpan().SequenceCompareTo(run.Upper) >= 0) { return tree; }

@@ -11,11 +11,11 @@ public static class EngineAudit
     public static string ManifestOf(string directory) => EngineFiles.PathOf(directory, EngineFiles.Manifest);
 
     /// <summary>Checks each file that the manifest names, as a start does or as a scrub does.</summary>
-    /// <param name="files">The disk.</param>
+    /// <param name="files">The file system.</param>
     /// <param name="directory">The engine's directory.</param>
     /// <param name="readsContent">True to verify every block and value.</param>
-    /// <param name="found">Takes the error of each file that is damaged or unreadable.</param>
-    /// <param name="isOver">Is asked between short steps. True ends the check.</param>
+    /// <param name="found">Receives the error of each file that is damaged or unreadable.</param>
+    /// <param name="isOver">Called between short steps. Returning true ends the check.</param>
     /// <returns>False if the check ended early.</returns>
     /// <exception cref="IOException">The manifest is damaged or unreadable.</exception>
     public static bool Check(

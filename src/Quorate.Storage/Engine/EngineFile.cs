@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// A file of an engine, which never changes. Whoever needs it holds a reference; when no version names it any more, the last one to let go hands it over to be deleted. It is open, but
-/// for one that rests (<see cref="StorageEngine.Rest"/>): that is opened again by whoever reads it.
+/// An immutable, reference-counted file of an engine. Once no current set of tables contains it, the last release
+/// queues it for deletion. It stays open unless the engine is idle (<see cref="StorageEngine.Rest"/>), in which case
+/// the next reader reopens it.
 /// </summary>
 internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
 {
@@ -12,32 +13,33 @@ internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
     private Action<EngineFile>? _whenUnused;
     private bool _isClosed;
 
-    // In the engine's directory.
+    // Relative to the engine's directory.
     public abstract string Name { get; }
 
     public abstract long Length { get; }
 
-    // A place of its own among all files of the engine, behind those that are older.
+    // A sort key that is unique among the engine's files, and grows with the file number.
     public abstract ulong Order { get; }
 
     public string Path { get; } = opened.Path;
 
     protected IFile File => _file ?? Reopen();
 
-    // Several readers may come at once to a file that rests.
+    // Several readers may reopen the file at once.
     protected object Gate { get; } = new();
 
-    // Reads what is on the disk, past the cache, and checks it: from a place on, the start if it is empty, and about as many bytes as wanted.
-    // Counts bytes that are good, and tells where to go on; null at the end.
+    // Verifies the file on disk, bypassing the cache. It starts at an opaque position (empty for the beginning), adds
+    // the verified bytes to the counter, and stops at the limit. Returns the position at which to continue, or null at
+    // the end.
     public abstract byte[]? Check(byte[] from, long most, ref long bytes);
 
-    // For a file that is deleted: its blocks would stay in the cache until that is full.
+    // Called for a deleted file, whose blocks would otherwise stay until the cache is full.
     public abstract void DropCachedBlocks();
 
-    // On the owner's thread: no version will name this file again.
+    // The owner's thread calls this when the file leaves the current set of tables.
     public void MarkUnused(Action<EngineFile> whenUnused) => _whenUnused = whenUnused;
 
-    // While nobody reads it, and nobody can begin to. True if it was open.
+    // Closes the handle until the next read. No read may be in progress or able to begin. Returns true if it was open.
     public virtual bool Rest()
     {
         if (_file is null) { return false; }
@@ -54,7 +56,7 @@ internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
 
     public void Wake() => _ = File;
 
-    // Once more does nothing: a cleaning that failed is done again.
+    // Idempotent, because a failed CleanJob is repeated.
     public void Close()
     {
         if (_isClosed) { return; }
@@ -63,7 +65,7 @@ internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
         LetGo();
     }
 
-    // Of what it holds besides the file.
+    // Releases what the object holds besides the file handle.
     protected virtual void LetGo()
     {
     }

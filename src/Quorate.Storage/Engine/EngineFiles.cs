@@ -8,12 +8,12 @@ internal static class EngineFiles
     public const string Manifest = "MANIFEST";
     public const string NewManifest = "MANIFEST.new";
 
-    // True for a name that only the engine gives.
+    // True if the name is that of a table or a value file.
     public static bool IsOurs(string name) => TableFormat.IsName(name) || ValueFormat.IsName(name);
 
     public static string PathOf(string directory, string name) => directory.Length == 0 ? name : $"{directory}/{name}";
 
-    // Creates a directory and makes its name, and those above it, durable.
+    // Creates a directory, and syncs all its ancestors so that its path is durable.
     public static void CreateDirectory(IFileSystem files, string directory)
     {
         files.CreateDirectory(directory);
@@ -64,7 +64,7 @@ internal static class EngineFiles
         }
     }
 
-    // The first key behind all that begin with the prefix; empty if there is none.
+    // Returns the smallest key that is greater than all keys with the prefix, or an empty key if there is none.
     public static byte[] EndOf(ReadOnlySpan<byte> prefix)
     {
         byte[] end = prefix.TrimEnd((byte)0xFF).ToArray();

@@ -2,44 +2,51 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Sizes of one shard's engine.</summary>
+/// <summary>The sizes and thresholds of one shard's engine.</summary>
 public sealed record EngineOptions
 {
-    /// <summary>Bytes in the memtable at which it is flushed. Default: 16 MiB; our own choice.</summary>
+    /// <summary>The size at which the memtable is flushed. Default: 16 MiB.</summary>
     public int MemTableBytes { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>Full memtables that may wait for their flush before writers should be refused. Default: 4; our own choice.</summary>
+    /// <summary>The number of full memtables awaiting a flush at which writes should be refused. Default: 4.</summary>
     public int MaxWaitingMemTables { get; init; } = 4;
 
     /// <summary>
-    /// Uncompressed bytes of a block. Default: 4 KiB, as in LevelDB: a read of one key that is in no memory costs little more than the disk's answer.
+    /// The uncompressed size of a block. Default: 4 KiB, as in LevelDB, so that an uncached point read costs little
+    /// more than one disk access.
     /// </summary>
     public int BlockBytes { get; init; } = 4 * 1024;
 
-    /// <summary>Bytes at which a compaction starts its next output file. Default: 16 MiB; our own choice.</summary>
+    /// <summary>The size at which a compaction starts its next output file. Default: 16 MiB.</summary>
     public int FileBytes { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>
-    /// Runs in level 0 that start a compaction: files of which all hold a part of one range of keys. At four times as many, writers
-    /// should be refused. Default: 4, as in LevelDB.
+    /// The number of sorted runs in level 0 that triggers a compaction. At four times as many, writes should be
+    /// refused. Default: 4, as in LevelDB.
     /// </summary>
     public int Level0Files { get; init; } = 4;
 
     /// <summary>
-    /// Bytes of the level that takes over from level 0. The levels below grow from there to the bottom, each by the same factor of at
-    /// most ten. Default: 64 MiB; our own choice.
+    /// The target size of the base level, which receives the output of level 0. The levels below it grow by a common
+    /// factor of at most ten. Default: 64 MiB.
     /// </summary>
     public long Level1Bytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// The first level whose files are compressed; 7 for none. Default: 2: what comes from memory and is soon merged again is not worth it.
+    /// The first level whose files are compressed; 7 for none. Default: 2, because the files of higher levels are soon
+    /// rewritten.
     /// </summary>
     public int CompressFromLevel { get; init; } = 2;
 
-    /// <summary>Bytes that merges may have yet to bring to their level before writers should be refused. Default: 4 GiB, a minute of a disk's work.</summary>
+    /// <summary>
+    /// The compaction debt at which writes should be refused. Default: 4 GiB, about a minute of disk work.
+    /// </summary>
     public long MaxDebtBytes { get; init; } = 4L * 1024 * 1024 * 1024;
 
-    /// <summary>Bytes from which on a value whose key is bulk stays out of merges, in a file of its own. Default: 256; of smaller ones the place is no longer little beside them.</summary>
+    /// <summary>
+    /// The size from which the value of a bulk key goes to a value file. Default: 256, because a pointer saves little
+    /// for smaller values.
+    /// </summary>
     public int BulkBytes { get; init; } = 256;
 
     /// <summary>
@@ -54,7 +61,9 @@ public sealed record EngineOptions
     /// <summary>Bits of Bloom filter per key. Default: 10: about 1 % false positives.</summary>
     public int BloomBitsPerKey { get; init; } = 10;
 
-    /// <summary>Bytes at which the manifest is replaced by a short one. Default: 1 MiB: some 250 edits; our own choice.</summary>
+    /// <summary>
+    /// The size at which the manifest is rewritten as a single edit. Default: 1 MiB, about 250 edits.
+    /// </summary>
     public int ManifestBytes { get; init; } = 1024 * 1024;
 
     /// <summary>Counts the rows that are read. Default: null, nothing counts them.</summary>
@@ -75,7 +84,7 @@ public sealed record EngineOptions
     /// <summary>True if the table has at least <see cref="SkipRecords"/> records.</summary>
     internal bool IsSkippable(TableFile table) => table.Info.Records >= (ulong)SkipRecords;
 
-    /// <summary>Says what is wrong with these options, in the operator's words. Empty if nothing is.</summary>
+    /// <summary>Returns a message for the operator about each invalid option.</summary>
     public IEnumerable<string> Problems()
     {
         if (MemTableBytes < 4096) { yield return $"engine.memTableBytes is {MemTableBytes}; the least is 4096."; }
@@ -93,19 +102,22 @@ public sealed record EngineOptions
     }
 }
 
-/// <summary>What the owner of the keys tells the engine about them.</summary>
+/// <summary>The state machine's description of its keys.</summary>
 /// <param name="FilterPrefixLength">
-/// See <see cref="IStateMachine.FilterPrefixLength"/>. Called on the owner's thread, on readers' threads and in jobs, so it may
-/// depend on nothing but the key; what it returns is clamped to the key.
+/// See <see cref="IStateMachine.FilterPrefixLength"/>. The owner, readers and jobs all call it, so it must depend on
+/// the key alone. The result is clamped to the length of the key.
 /// </param>
 /// <param name="CreateFilter">
-/// See <see cref="IStateMachine.CreateCompactionFilter"/>. Called on the owner's thread when a compaction starts, with the store
-/// as it was flushed: what a filter drops on the strength of later entries would be missing when those are applied again after
-/// a crash. Surveys and purges call it in their jobs, so it may depend on nothing but the store.
+/// See <see cref="IStateMachine.CreateCompactionFilter"/>. The owner's thread calls it with the flushed state when a
+/// compaction starts: rows dropped because of later entries would be missing when those entries are replayed after a
+/// crash. Surveys and purges call it in their jobs, so it must depend on the store alone.
 /// </param>
 /// <param name="SortsNewestFirst">See <see cref="IStateMachine.SortsNewestFirst"/>.</param>
-/// <param name="WrittenAt">See <see cref="IStateMachine.WrittenAt"/>; null: no key tells. Called like <paramref name="FilterPrefixLength"/>.</param>
-/// <param name="IsBulk">See <see cref="IStateMachine.IsBulk"/>; null: no key is. Called in jobs.</param>
+/// <param name="WrittenAt">
+/// See <see cref="IStateMachine.WrittenAt"/>; null if keys do not record when they were written. Any thread may call
+/// it.
+/// </param>
+/// <param name="IsBulk">See <see cref="IStateMachine.IsBulk"/>; null if there are no bulk keys. Jobs call it.</param>
 public sealed record EngineKeys(
     FilterPrefixLength FilterPrefixLength, Func<IStoreReader, ICompactionFilter?> CreateFilter, bool SortsNewestFirst = false, KeyTime? WrittenAt = null,
     KeyTest? IsBulk = null)
@@ -120,11 +132,11 @@ public sealed record EngineKeys(
 /// <summary>Returns how many bytes of a large value stay in its table, or null if all of them do.</summary>
 public delegate int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 
-/// <summary>Cuts the part of a key that goes into filters.</summary>
+/// <summary>Returns the length of the key prefix that goes into Bloom filters.</summary>
 public delegate int FilterPrefixLength(ReadOnlySpan<byte> key);
 
-/// <summary>Says yes or no to a key.</summary>
+/// <summary>A predicate on keys.</summary>
 public delegate bool KeyTest(ReadOnlySpan<byte> key);
 
-/// <summary>Tells when a key was written, by a number that grows; 0 if the key does not tell.</summary>
+/// <summary>Returns the logical time at which a key was written, or 0 if the key does not record it.</summary>
 public delegate ulong KeyTime(ReadOnlySpan<byte> key);

@@ -19,7 +19,7 @@ internal enum Verdict
 /// </summary>
 internal sealed class GarbageJudge : IDisposable
 {
-    private const int MaxSteps = 4; // Through newer sources, before it seeks.
+    private const int MaxSteps = 4; // Steps through the newer sources before a seek is cheaper.
 
     private readonly ReadView _view;
     private readonly TableFile _table;
@@ -33,9 +33,9 @@ internal sealed class GarbageJudge : IDisposable
 
     /// <param name="view">All sources.</param>
     /// <param name="table">The table.</param>
-    /// <param name="run">Its place in <see cref="TableSet.Runs"/>.</param>
+    /// <param name="run">The index of the table's run in <see cref="TableSet.Runs"/>.</param>
     /// <param name="hidden">The ranges that newer sources have deleted.</param>
-    /// <param name="keys">What the owner says of its keys.</param>
+    /// <param name="keys">The state machine's description of its keys.</param>
     public GarbageJudge(ReadView view, TableFile table, int run, KeyRanges hidden, EngineKeys keys)
     {
         (_view, _table, _run, _hidden, _keys) = (view, table, run, hidden, keys);
@@ -60,7 +60,7 @@ internal sealed class GarbageJudge : IDisposable
         }
     }
 
-    /// <summary>Judges the record on which a cursor of the table stands.</summary>
+    /// <summary>Judges the current record of a cursor on the table.</summary>
     public Verdict Judge(SourceCursor record)
     {
         ReadOnlySpan<byte> key = record.Key;

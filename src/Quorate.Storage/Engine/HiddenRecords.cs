@@ -4,16 +4,20 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Files at the bottom of which newer deleted ranges hide most. A range is a few bytes however much it hides, and where nobody writes any more, as among the rows of old
-/// collections, merges by size never bring it down.
+/// Finds bottom files that newer deleted ranges mostly hide. A range tombstone takes a few bytes however much it hides.
+/// In key ranges without further writes, such as the rows of old collections, no compaction by size would move it down.
 /// </summary>
 internal static class HiddenRecords
 {
-    private const int MostFiles = 16; // That are rewritten together: what is left of them fills a few.
+    private const int MostFiles = 16; // Per compaction. Their remaining records fill only a few files.
 
-    /// <summary>Neighbours to be rewritten without what is hidden; none if it is not worth it.</summary>
+    /// <summary>
+    /// Returns adjacent files that are worth rewriting without their hidden records, if there are any.
+    /// </summary>
     /// <param name="tables">All files.</param>
-    /// <param name="leastBytes">What they should have together: a small shard is flushed for the log's sake, and would be rewritten each time.</param>
+    /// <param name="leastBytes">
+    /// The minimum total size. A small shard is flushed to free the log, and would otherwise be rewritten each time.
+    /// </param>
     public static ImmutableArray<TableFile> Find(TableSet tables, long leastBytes)
     {
         if (tables.RangeHull.IsEmpty || tables.BytesOf(TableSet.Bottom) < leastBytes) { return []; }
@@ -32,7 +36,7 @@ internal static class HiddenRecords
         bool AreWorthIt() => found.Count == MostFiles || found.Sum(static table => table.Bytes) >= leastBytes;
     }
 
-    // By a sample: there may be a million ranges. Tables that have their values elsewhere are small, and HiddenValues looks after those.
+    // Uses a sample, because there may be a million ranges. HiddenValues covers the tables that point into value files.
     private static bool IsMostlyHidden(TableFile table, KeyRanges above)
     {
         if (!table.Values.IsEmpty || !above.Meet(table.Info.Smallest, table.Info.End)) { return false; }
@@ -43,7 +47,7 @@ internal static class HiddenRecords
         }
         catch (Exception failure) when (failure is DiskException or CorruptFileException)
         {
-            return false; // Whoever needs the file tells it.
+            return false; // The reader that needs the file reports the error.
         }
     }
 }

@@ -3,11 +3,15 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// How much of value files belongs to records that newer deleted ranges hide. A range is a few bytes however much it hides, so merges by size would let it wait above that for long.
+/// Estimates the bytes in value files whose records are hidden by newer deleted ranges. A range tombstone takes a few
+/// bytes however much it hides, so compactions by size would leave it above those records for a long time.
 /// </summary>
 internal static class HiddenValues
 {
-    /// <summary>Bytes of values, to the nearest block of each table. Reads indexes only; what cannot be read counts as seen, and is told by whoever needs it.</summary>
+    /// <summary>
+    /// Returns the hidden bytes, to the nearest block of each table. It reads only indexes. After a read error it
+    /// returns the sum so far, and leaves the error to the reader that needs the file.
+    /// </summary>
     public static long Estimate(TableSet tables)
     {
         if (tables.RangeHull.IsEmpty || tables.Values.Bytes == 0) { return 0; }

@@ -3,7 +3,7 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>What all parts of one engine are given.</summary>
+/// <summary>The dependencies that all parts of one engine share.</summary>
 internal sealed record EngineContext(IFileSystem Files, string Directory, EngineOptions Options, EngineKeys Keys, BlockCache Cache)
 {
     public TableFile OpenTable(TableInfo info, ValueFiles values) =>
@@ -23,15 +23,15 @@ internal sealed record EngineContext(IFileSystem Files, string Directory, Engine
     public int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         SeparatesLargeValues && value.Length >= Options.LargeValueBytes ? Keys.HeadLength?.Invoke(key, value) : null;
 
-    // True if a value is to be kept out of merges.
+    // True if the value goes to a value file as a bulk value.
     public bool IsBulk(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => value.Length >= Options.BulkBytes && Keys.IsBulk?.Invoke(key) == true;
 }
 
-/// <summary>Files that come and go in one manifest edit.</summary>
+/// <summary>The tables that one manifest edit removes and adds.</summary>
 internal sealed record TableChange(
     IReadOnlyList<TableFile> Removed, IReadOnlyList<(int Level, TableFile Table)> Added, LogPosition? Position = null)
 {
-    // The reference that each new file was born with; the set of tables has its own.
+    // Releases the initial reference of each new table. The set of tables holds its own.
     public void ReleaseAdded()
     {
         foreach ((int _, TableFile table) in Added)
@@ -41,7 +41,10 @@ internal sealed record TableChange(
     }
 }
 
-/// <summary>Writes a full memtable to a file of level 0. Of each key only the newest version: older ones are for views that hold the memtable.</summary>
+/// <summary>
+/// Writes a memtable to a file in level 0. It writes only the newest version of each key, because a view that needs an
+/// older one holds the memtable.
+/// </summary>
 internal sealed class FlushJob : EngineJob
 {
     private readonly MemTable _memTable;
@@ -89,19 +92,19 @@ internal sealed class FlushJob : EngineJob
     internal override void ReleaseInputs() => _memTable.Release();
 }
 
-/// <summary>Merges files of a level with those below them into new files of the level below.</summary>
+/// <summary>Merges the inputs of a compaction into new files of its target level.</summary>
 internal sealed class CompactJob : EngineJob
 {
-    private const int LeastPart = 16; // Of the target size: what a file must have to end before a gap.
-    private const int MostSpanned = 4; // Files of the level below, in a gap between two records.
+    private const int LeastPart = 16; // A file ends at a gap only if it has a 16th of the target size.
+    private const int MostSpanned = 4; // A gap spans more than this many files of the level below.
 
     private readonly EngineContext _context;
     private readonly TableSet _tables;
     private readonly ICompactionFilter? _filter;
-    private readonly ByteWriter _prefix = new(); // Of the key before, with what is known of it.
+    private readonly ByteWriter _prefix = new(); // The previous key's filter prefix.
     private bool _hasPrefix;
     private bool _holdsAllOfPrefix;
-    private int _below; // Of the files below, the first that does not end before the last record.
+    private int _below; // The first file of the level below that ends after the previous key.
 
     public CompactJob(EngineContext context, TableSet tables, Compaction compaction, ICompactionFilter? filter, ulong firstNumber, int reserved)
     {
@@ -142,7 +145,7 @@ internal sealed class CompactJob : EngineJob
                 bool drop = cursor.IsTombstone || !IsKept(cursor);
                 if (drop && Compaction.IsBottommost) { continue; }
 
-                // Where an older record of the key may be below, leaving this one out would bring that one back.
+                // A filtered record becomes a tombstone, because omitting it could expose an older version.
                 long endAtBytes = IsBehindGap(cursor.Key, below) ? _context.Options.FileBytes / LeastPart : _context.Options.FileBytes;
                 Outputs.Add(cursor, drop, endAtBytes);
             }
@@ -162,7 +165,8 @@ internal sealed class CompactJob : EngineJob
 
     internal override void ReleaseInputs() => _tables.Release();
 
-    // True if much lies below between the record before and this one, as between the two ends of a queue: a file with both would take long to merge with all of that.
+    // True if many files of the level below lie between the previous key and this one, as between the two ends of a
+    // queue. An output with both keys would later have to be compacted with all of those files.
     private bool IsBehindGap(ReadOnlySpan<byte> key, ImmutableArray<TableFile> below)
     {
         if (_below == below.Length || key.SequenceCompareTo(below[_below].Info.End) < 0) { return false; }
@@ -188,7 +192,10 @@ internal sealed class CompactJob : EngineJob
     }
 }
 
-/// <summary>Makes a change of files durable, and the set of tables that there will be: with many files, or deleted ranges, that takes its time.</summary>
+/// <summary>
+/// Makes a change of tables durable, and builds the resulting <see cref="TableSet"/>, which is slow if there are many
+/// files or deleted ranges.
+/// </summary>
 internal sealed class ManifestJob : EngineJob
 {
     private readonly EngineOptions _options;
@@ -213,10 +220,10 @@ internal sealed class ManifestJob : EngineJob
 
     public TableChange Change { get; }
 
-    // False if the tables hold half of a publish. The change is then made in memory only.
+    // False if the tables hold spilled writes that no publish completes. The change is then made in memory only.
     public bool IsDurable { get; init; } = true;
 
-    // Once it has run.
+    // Valid after Run.
     public TableSet Next => _next!;
 
     public override void Run()
@@ -244,7 +251,7 @@ internal sealed class ManifestJob : EngineJob
     }
 }
 
-/// <summary>Deletes files that nobody uses any more, or that a failed job left.</summary>
+/// <summary>Deletes obsolete files and the partial outputs of failed jobs.</summary>
 internal sealed class CleanJob(EngineContext context, IReadOnlyList<EngineFile> files, IReadOnlyList<ulong> numbers) : EngineJob
 {
     public override string Name => "clean";
@@ -273,7 +280,7 @@ internal sealed class CleanJob(EngineContext context, IReadOnlyList<EngineFile> 
     {
     }
 
-    // It may be gone: of a failed job's numbers some were never used, and a failed cleaning is done again from the start.
+    // The file may not exist: a failed job may not have used a number, and a failed CleanJob starts over.
     private void Delete(string name)
     {
         string path = EngineFiles.PathOf(context.Directory, name);

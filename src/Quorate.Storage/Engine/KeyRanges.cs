@@ -2,10 +2,10 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Keys from one on and before another.</summary>
+/// <summary>A key range with an inclusive lower bound and an exclusive upper bound.</summary>
 internal readonly record struct KeyRange(byte[] Lower, byte[] Upper);
 
-/// <summary>Ranges in order, each beginning behind the end of the one before. Immutable.</summary>
+/// <summary>An immutable, sorted list of key ranges that neither overlap nor touch.</summary>
 internal sealed class KeyRanges
 {
     public static readonly KeyRanges None = new([]);
@@ -20,10 +20,10 @@ internal sealed class KeyRanges
 
     public KeyRange this[int at] => _ranges[at];
 
-    // Of ranges in the order of their beginnings. Those that meet become one.
+    // The input is sorted by lower bound. Ranges that overlap or touch are merged.
     public static KeyRanges Join(IEnumerable<KeyRange> sorted) => JoinIn([.. sorted]);
 
-    // Of several that lie one behind the other.
+    // Concatenates lists that are in key order.
     public static KeyRanges Join(IEnumerable<KeyRanges> parts) => JoinIn([.. parts.SelectMany(static part => part._ranges)]);
 
     public KeyRanges Union(KeyRanges others)
@@ -42,7 +42,7 @@ internal sealed class KeyRanges
         return JoinIn(sorted);
     }
 
-    // One range that has these and another one.
+    // Returns the smallest single range that covers these ranges and the given one.
     public KeyRanges HullWith(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         bool isLower = IsEmpty || lower.SequenceCompareTo(_ranges[0].Lower) < 0;
@@ -50,14 +50,14 @@ internal sealed class KeyRanges
         return isLower || isUpper ? new([new(isLower ? lower.ToArray() : _ranges[0].Lower, isUpper ? upper.ToArray() : _ranges[^1].Upper)]) : this;
     }
 
-    // The range that has the key, or -1.
+    // Returns the index of the range that contains the key, or -1.
     public int Find(ReadOnlySpan<byte> key)
     {
         int at = FirstEndingAfter(key);
         return at < _ranges.Length && _ranges[at].Lower.AsSpan().SequenceCompareTo(key) <= 0 ? at : -1;
     }
 
-    // The same, quicker where keys are asked for in their order: a place is kept from one to the next.
+    // The same, but faster for keys in order, because the caller keeps a hint between calls.
     public int Find(ReadOnlySpan<byte> key, ref int near)
     {
         bool isNear = (near == 0 || _ranges[near - 1].Upper.AsSpan().SequenceCompareTo(key) <= 0) && (near == _ranges.Length || key.SequenceCompareTo(_ranges[near].Upper) < 0);
@@ -67,28 +67,28 @@ internal sealed class KeyRanges
 
     public bool Contains(ReadOnlySpan<byte> key) => _ranges.Length > 0 && Find(key) >= 0;
 
-    // True if all keys of a range are in these.
+    // True if these ranges cover the given range entirely.
     public bool Cover(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         int at = Find(lower);
         return at >= 0 && _ranges[at].Upper.AsSpan().SequenceCompareTo(upper) >= 0;
     }
 
-    // True if some of them has keys that begin with the prefix.
+    // True if a range contains a key with the prefix.
     public bool MeetPrefix(ReadOnlySpan<byte> prefix)
     {
         int at = IsEmpty ? 0 : FirstEndingAfter(prefix);
         return at < _ranges.Length && Compaction.StartsAtOrBefore(_ranges[at].Lower, prefix);
     }
 
-    // True if some of them has keys of a range; an empty upper bound is none.
+    // True if a range overlaps the given one. An empty upper bound means no bound.
     public bool Meet(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         int at = IsEmpty ? 0 : FirstEndingAfter(lower);
         return at < _ranges.Length && (upper.IsEmpty || _ranges[at].Lower.AsSpan().SequenceCompareTo(upper) < 0);
     }
 
-    // What of them is in a range; an empty upper bound is none.
+    // Returns the intersection with the given range. An empty upper bound means no bound.
     public KeyRanges Within(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         if (IsEmpty) { return this; }
@@ -114,7 +114,7 @@ internal sealed class KeyRanges
         }
     }
 
-    // Null if the bytes are no ranges in order.
+    // Returns null unless the ranges are non-empty, sorted and disjoint.
     public static KeyRanges? TryRead(ref ByteReader reader)
     {
         var ranges = new KeyRange[reader.Count(reader.Remaining / 2)];
@@ -129,7 +129,7 @@ internal sealed class KeyRanges
         return new(ranges);
     }
 
-    // The array is given away.
+    // Takes ownership of the array, and merges in place.
     private static KeyRanges JoinIn(KeyRange[] sorted)
     {
         if (sorted.Length == 0) { return None; }

@@ -1,12 +1,13 @@
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// What each level should hold. The bottom has most of the data, whatever it is, and decides the others: they grow from the
-/// base, the level that takes over from level 0, by equal factors of at most ten. Levels between 0 and the base are not used.
+/// The target size of each level. The largest level, normally the bottom, determines the others. They grow from the
+/// base level, which receives the output of level 0, by a common factor of at most ten. The levels between 0 and the
+/// base are unused.
 /// </summary>
 /// <remarks>
-/// With fixed sizes a bottom that is just begun may be smaller than the level above it, and then most of what is deleted or
-/// overwritten stays on the disk (Dong et al., "Optimizing Space Amplification in RocksDB", CIDR 2017).
+/// With fixed targets, a new bottom level may be smaller than the level above it, and most deleted or overwritten data
+/// then stays on disk (Dong et al., "Optimizing Space Amplification in RocksDB", CIDR 2017).
 /// </remarks>
 internal sealed class LevelShape
 {
@@ -14,9 +15,9 @@ internal sealed class LevelShape
 
     private readonly Int128[] _targets = new Int128[TableSet.LevelCount];
 
-    /// <summary>Works out the shape.</summary>
-    /// <param name="largestBytes">Bytes of the level that has most.</param>
-    /// <param name="baseBytes">Bytes that the base should hold; with less data than that it is the bottom itself.</param>
+    /// <summary>Computes the targets.</summary>
+    /// <param name="largestBytes">The size of the largest level.</param>
+    /// <param name="baseBytes">The target size of the base level. In a smaller store, the bottom is the base.</param>
     public LevelShape(long largestBytes, long baseBytes)
     {
         Base = TableSet.Bottom;
@@ -30,13 +31,13 @@ internal sealed class LevelShape
         }
     }
 
-    // Where merges of level 0 go if nothing above it has files.
+    // The level into which level 0 is compacted, unless a higher level still has files.
     public int Base { get; }
 
-    // Bytes that a level above the bottom should hold; 0 if it should not be used.
+    // The target size of a level above the bottom; 0 for an unused level.
     public Int128 TargetOf(int level) => _targets[level];
 
-    // Thousandths by which each level is greater than the one above it. Whole numbers: the same on every machine.
+    // The growth factor between levels, in thousandths. Integer arithmetic gives the same result on every machine.
     private static Int128 FactorOf(long largest, long least, int steps)
     {
         Int128 low = 1000;

@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Which value files the tables of a set point into, and how much of each they still do. Immutable.</summary>
+/// <summary>The value files that a set of tables points into, and the live bytes of each. Immutable.</summary>
 internal sealed class LiveValues
 {
     public static readonly LiveValues None = new([]);
 
-    private readonly ImmutableArray<(ValueFile File, long Live)> _files; // In the order of their numbers.
+    private readonly ImmutableArray<(ValueFile File, long Live)> _files; // Sorted by number. Live is positive.
 
     private LiveValues(ImmutableArray<(ValueFile File, long Live)> files)
     {
@@ -26,7 +26,7 @@ internal sealed class LiveValues
     public IEnumerable<(ValueFile File, long Live)> WithGarbage =>
         _files.Where(static entry => DeadOf(entry.File, entry.Live) > 0);
 
-    // Of all of them, without their hashes.
+    // The total size of the files, without their hashes.
     public long Bytes { get; }
 
     public long HashBytes { get; }
@@ -34,7 +34,7 @@ internal sealed class LiveValues
     // The bytes that no table points to.
     public long DeadBytes { get; }
 
-    // As EngineFile.Rest.
+    // See EngineFile.Rest.
     public bool Rest()
     {
         bool wereOpen = false;
@@ -42,8 +42,9 @@ internal sealed class LiveValues
         return wereOpen;
     }
 
-    // The sorted numbers of the files to empty, and their garbage. None unless one such part of all bytes is dead.
-    // The sparsest counts whatever its size, and the others as long as at most maxLive bytes have to be copied.
+    // Returns the sorted numbers of the files to empty, and their dead bytes. It returns none unless 1/part of all
+    // bytes is dead. It takes the sparsest file whatever its size, and others while at most maxLive bytes have to be
+    // copied.
     public (ImmutableArray<ulong> Files, long Dead) Sparsest(
         int part, long minDead, long maxLive, ImmutableSortedSet<ulong> excluded)
     {
@@ -64,7 +65,7 @@ internal sealed class LiveValues
         return ([.. files.Order()], dead);
     }
 
-    // Files that another set, which came out of this one, does not have.
+    // Returns the files that a successor of this set no longer has.
     public IEnumerable<ValueFile> GoneFrom(LiveValues next)
     {
         int at = 0;
@@ -75,7 +76,7 @@ internal sealed class LiveValues
         }
     }
 
-    // After tables went and came.
+    // Returns the state after tables were removed and added.
     public LiveValues With(IEnumerable<TableFile> removed, IEnumerable<TableFile> added)
     {
         var changes = new SortedDictionary<ulong, (ValueFile File, long Live)>();
@@ -83,7 +84,7 @@ internal sealed class LiveValues
         foreach (TableFile table in added) { Count(table, 1); }
         if (changes.Count == 0) { return this; }
 
-        // Most files are not touched: there may be thousands.
+        // There may be thousands of files, and most are unchanged.
         ImmutableArray<(ValueFile, long)>.Builder files = ImmutableArray.CreateBuilder<(ValueFile, long)>(_files.Length + changes.Count);
         int at = 0;
         foreach ((ulong number, (ValueFile file, long change)) in changes)

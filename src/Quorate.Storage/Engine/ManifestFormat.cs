@@ -3,15 +3,15 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>One atomic change of which files are the flushed state.</summary>
-/// <param name="NextFile">No file has this number or a greater one.</param>
-/// <param name="Position">The last entry whose effects the files then contain; null if that does not change.</param>
-/// <param name="Removed">Numbers of files that go.</param>
-/// <param name="Added">Files that come, with their levels.</param>
+/// <summary>One atomic change to the set of tables that forms the flushed state.</summary>
+/// <param name="NextFile">A number greater than that of every file.</param>
+/// <param name="Position">The last entry whose effects the files contain after the edit; null if unchanged.</param>
+/// <param name="Removed">The numbers of the removed tables.</param>
+/// <param name="Added">The added tables, with their levels.</param>
 internal sealed record ManifestEdit(
     ulong NextFile, LogPosition? Position, IReadOnlyList<ulong> Removed, IReadOnlyList<(int Level, TableInfo Table)> Added)
 {
-    // True if a file ends at a key that is not its last one: another type of record says so.
+    // True if a table's upper bound is not a key followed by a zero byte. Such an edit needs the record type EndsType.
     public bool HasEnds => Added.Any(static added => added.Table.End[^1] != 0);
 
     public void Write(ByteWriter writer)
@@ -64,26 +64,27 @@ internal sealed record ManifestEdit(
 }
 
 /// <summary>
-/// Header page, then records, each beginning a page of its own: a record that is being written when the power goes never
-/// shares a page with one that was synced.
+/// The manifest's format: a header page, then records. Each record begins a new page, so a torn write never touches a
+/// synced record.
 /// </summary>
 /// <remarks>
-/// Header: magic u64 | version u32 | generation u64 | crc u32. Record: length u32 | crc u32 | payload; the crc covers the
-/// generation, the record's offset, the length and the payload, so that neither a stale page nor one from elsewhere counts.
-/// Payload: type u8, then an edit; a seal has nothing. A seal is written behind each synced edit, without a sync: where it
-/// is found, the edit before it was durable.
+/// Header: magic u64 | version u32 | generation u64 | crc u32.
+/// Record: length u32 | crc u32 | payload. The crc covers the generation, the record's offset, the length and the
+/// payload, so a stale or misdirected page is invalid.
+/// Payload: type u8, then an edit, or nothing for a seal. The writer puts an unsynced seal after each synced edit, so a
+/// seal proves that the preceding edit was durable.
 /// </remarks>
 internal static class ManifestFormat
 {
     public const ulong Magic = 0x3154464E4D4C5251; // "QRLMNFT1"
     public const uint Version = 1;
     public const uint EncryptedVersion = 2; // The payloads are encrypted, and the checksums cover the ciphertext.
-    public const int PageBytes = 4096; // A page of the kernel's and a sector of current disks.
+    public const int PageBytes = 4096; // The kernel's page size, and the sector size of current disks.
     public const int HeaderBytes = 24;
     public const int RecordHeaderBytes = 8;
     public const byte EditType = 1;
     public const byte SealType = 2;
-    public const byte EndsType = 3; // An edit that has the first key behind each file instead of its last one.
+    public const byte EndsType = 3; // An edit with each file's exclusive upper bound instead of its last key.
 
     public static void WriteHeader(ByteWriter writer, ulong generation, bool isEncrypted)
     {
@@ -95,7 +96,7 @@ internal static class ManifestFormat
         Pad(writer, start);
     }
 
-    // A record at an offset of the file, filled up to whole pages.
+    // Encodes the record for an offset of the file, padded to whole pages. A null edit is a seal.
     public static void WriteRecord(
         ByteWriter writer, ulong generation, long offset, ManifestEdit? edit, IRecordCipher? cipher)
     {
@@ -117,7 +118,7 @@ internal static class ManifestFormat
         Pad(writer, start);
     }
 
-    // What is wrong with the header; null and the generation if nothing is.
+    // Returns a description of the header's defect, or null if it is valid.
     public static string? CheckHeader(ReadOnlySpan<byte> file, bool isEncrypted, out ulong generation)
     {
         generation = 0;
@@ -135,7 +136,7 @@ internal static class ManifestFormat
         return null;
     }
 
-    // The stored payload of the record at an offset, type included; empty if there is no whole one.
+    // Returns the stored payload at an offset, including its type. It is empty if no valid record is there.
     public static ReadOnlySpan<byte> PayloadAt(ReadOnlySpan<byte> file, ulong generation, long offset)
     {
         ReadOnlySpan<byte> rest = file[(int)offset..];

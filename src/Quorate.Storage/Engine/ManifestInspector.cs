@@ -3,43 +3,45 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>A table file as the manifest names it.</summary>
-/// <param name="Level">0 to 6; what is higher up is newer.</param>
-/// <param name="Name">In the engine's directory.</param>
-/// <param name="Length">Bytes.</param>
-/// <param name="Records">Records, deleted keys included.</param>
-/// <param name="Smallest">It has nothing before this key.</param>
-/// <param name="End">All that it has is before this key: its last one and a zero byte, unless it ends with a deleted range.</param>
+/// <summary>The manifest's entry for a table file.</summary>
+/// <param name="Level">The level, from 0 (newest) to 6.</param>
+/// <param name="Name">The file name, relative to the engine's directory.</param>
+/// <param name="Length">The file size in bytes.</param>
+/// <param name="Records">The number of records, including tombstones.</param>
+/// <param name="Smallest">The inclusive lower bound.</param>
+/// <param name="End">
+/// The exclusive upper bound: the last key plus a zero byte, unless a deleted range or a split ends the table.
+/// </param>
 public sealed record InspectedTable(
     int Level, string Name, long Length, ulong Records, ReadOnlyMemory<byte> Smallest, ReadOnlyMemory<byte> End);
 
 /// <summary>An edit of the manifest.</summary>
-/// <param name="Offset">Where in the file.</param>
-/// <param name="Position">The last entry in the files from then on; null if the edit does not change it.</param>
-/// <param name="Removed">Names of files that went.</param>
-/// <param name="Added">Files that came.</param>
+/// <param name="Offset">The offset in the file.</param>
+/// <param name="Position">The last entry that the files contain after the edit; null if unchanged.</param>
+/// <param name="Removed">The names of the removed tables.</param>
+/// <param name="Added">The added tables.</param>
 public sealed record InspectedEdit(long Offset, LogPosition? Position, ImmutableArray<string> Removed, ImmutableArray<InspectedTable> Added);
 
-/// <summary>What is in a manifest.</summary>
+/// <summary>The contents of a manifest.</summary>
 /// <param name="Path">The file.</param>
-/// <param name="Length">Bytes.</param>
-/// <param name="Generation">How many manifests the engine had before this one, and one.</param>
+/// <param name="Length">The file size in bytes.</param>
+/// <param name="Generation">The generation, which starts at 1 and grows each time the manifest is rewritten.</param>
 /// <param name="Edits">All edits that can be read, in order.</param>
 /// <param name="IsSealed">True if the last edit is known to have been durable.</param>
-/// <param name="TornBytes">Bytes of an edit that was never finished.</param>
+/// <param name="TornBytes">The size of an unfinished edit at the end.</param>
 /// <param name="Position">The last entry in the files.</param>
 /// <param name="NextFile">The next file's number.</param>
 /// <param name="Tables">The files after the last edit before any damage.</param>
-/// <param name="Damage">Empty if an engine can be opened with it, as far as the manifest goes.</param>
+/// <param name="Damage">The defects. It is empty if the manifest is valid.</param>
 public sealed record ManifestReport(
     string Path, long Length, ulong Generation, ImmutableArray<InspectedEdit> Edits, bool IsSealed, long TornBytes,
     LogPosition Position, ulong NextFile, ImmutableArray<InspectedTable> Tables, ImmutableArray<FileDamage> Damage);
 
-/// <summary>Reads a manifest for people, without its engine: what is damaged is told, and the rest is read all the same.</summary>
+/// <summary>Reads a manifest for display, without opening its engine. It reports damage and continues.</summary>
 public static class ManifestInspector
 {
     /// <summary>Reads the file.</summary>
-    /// <exception cref="DiskException">The disk refused. Damage of the file is no exception but an item of the report.</exception>
+    /// <exception cref="DiskException">An I/O operation failed. Damage is reported in the result instead.</exception>
     public static ManifestReport Inspect(IFileSystem files, string path)
     {
         byte[] bytes;
@@ -76,7 +78,7 @@ public static class ManifestInspector
             at += stored.IsEmpty ? ManifestFormat.PageBytes : ManifestFormat.PagesFor(stored.Length);
         }
 
-        // The engine's own reader decides what is damage and what an unfinished end.
+        // The engine's own parser distinguishes damage from a torn tail.
         long torn = 0;
         try
         {

@@ -2,7 +2,10 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>What a manifest says when all its edits are applied.</summary>
+/// <summary>
+/// The result of applying the edits of a manifest. The next file number and the position never decrease, and every
+/// table's number is below the next file number.
+/// </summary>
 internal sealed class ManifestState
 {
     private readonly SortedDictionary<ulong, (int Level, TableInfo Table)> _tables = [];
@@ -13,7 +16,7 @@ internal sealed class ManifestState
 
     public IEnumerable<(int Level, TableInfo Table)> Tables => _tables.Values;
 
-    // What is wrong with the edit; null if nothing is and it was applied.
+    // Applies the edit and returns null, or returns why it contradicts the state.
     public string? Apply(ManifestEdit edit)
     {
         if (edit.NextFile < NextFile) { return $"file numbers go back from {NextFile} to {edit.NextFile}"; }
@@ -38,7 +41,7 @@ internal sealed class ManifestState
         return null;
     }
 
-    // What is wrong with the whole; null if nothing is.
+    // Returns a defect if a table's bounds are empty or two tables overlap in a level below 0; otherwise null.
     public string? CheckLevels()
     {
         for (int level = 1; level < TableSet.LevelCount; level++)
@@ -62,19 +65,19 @@ internal sealed class ManifestState
         return null;
     }
 
-    // The one edit that makes this state out of nothing.
+    // Returns a single edit that describes the whole state.
     public ManifestEdit ToEdit() => new(NextFile, Position, [], [.. _tables.Values]);
 }
 
-/// <summary>A manifest that was read.</summary>
-/// <param name="State">What it says.</param>
-/// <param name="Generation">Of the file.</param>
-/// <param name="End">Where the next edit belongs.</param>
-/// <param name="TornBytes">Bytes behind that of an edit that was never finished; 0 if there is none.</param>
-/// <param name="IsSealed">The last edit was synced: a seal is behind it.</param>
+/// <summary>A parsed manifest.</summary>
+/// <param name="State">The state after all edits.</param>
+/// <param name="Generation">The generation in the header.</param>
+/// <param name="End">The offset for the next edit.</param>
+/// <param name="TornBytes">The size of an unfinished edit at that offset, or 0.</param>
+/// <param name="IsSealed">True if a seal follows the last edit, which proves that the edit was synced.</param>
 internal sealed record ManifestContent(ManifestState State, ulong Generation, long End, long TornBytes, bool IsSealed)
 {
-    private const int MaxBytes = 1024 * 1024 * 1024; // Far beyond what a manifest is allowed to grow to.
+    private const int MaxBytes = 1024 * 1024 * 1024; // Far above the size at which a manifest is rewritten.
 
     /// <exception cref="CorruptFileException">The file is damaged or unreadable.</exception>
     public static ManifestContent Read(IFileSystem files, string path)
@@ -97,7 +100,7 @@ internal sealed record ManifestContent(ManifestState State, ulong Generation, lo
         return count == bytes.Length ? bytes : throw new CorruptFileException(path, length, "it ends early");
     }
 
-    /// <exception cref="CorruptFileException">Anything but an unfinished edit at the end is wrong.</exception>
+    /// <exception cref="CorruptFileException">The file has a defect other than an unfinished last edit.</exception>
     public static ManifestContent Parse(ReadOnlySpan<byte> file, string path, IRecordCipher? cipher)
     {
         if (ManifestFormat.CheckHeader(file, cipher is not null, out ulong generation) is { } defect)
@@ -114,7 +117,7 @@ internal sealed record ManifestContent(ManifestState State, ulong Generation, lo
             ReadOnlySpan<byte> stored = ManifestFormat.PayloadAt(file, generation, end);
             if (stored.IsEmpty) { break; }
 
-            // No unfinished edit has a good checksum and a wrong tag.
+            // A torn write cannot have a valid checksum and an invalid authentication tag.
             ReadOnlySpan<byte> payload = ManifestFormat.Decrypt(stored, generation, end, cipher);
             if (payload.IsEmpty) { throw new CorruptFileException(path, end, "a record fails authentication"); }
             if (payload[0] == ManifestFormat.SealType)
@@ -135,8 +138,9 @@ internal sealed record ManifestContent(ManifestState State, ulong Generation, lo
         if (end == ManifestFormat.PageBytes) { throw new CorruptFileException(path, end, "the first edit does not read back as written"); }
         if (state.CheckLevels() is { } overlap) { throw new CorruptFileException(path, last, overlap); }
 
-        // An edit is written only when those before it are durable: something whole behind a defect means that the defect was
-        // whole once. (Behind a seal there may be the rest of an edit that did not fit on a full disk: never a whole one.)
+        // An edit is written only after its predecessors are durable, so a valid record after a defect proves
+        // corruption. The remains of an edit that did not fit on a full disk may follow a seal, but they are never a
+        // valid record.
         for (long at = end + ManifestFormat.PageBytes; at < file.Length; at += ManifestFormat.PageBytes)
         {
             if (!ManifestFormat.PayloadAt(file, generation, at).IsEmpty)

@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Appends edits to the manifest, each durable when <see cref="Append"/> returns, or replaces the file by a short one. Used by
-/// one job at a time. Between two edits, which are seldom, the file is closed: a node may have thousands of engines.
+/// Appends edits to the manifest, or rewrites it as a single edit. One job at a time uses the writer. It closes the
+/// file between edits, because they are rare and a node may have thousands of engines.
 /// </summary>
 internal sealed class ManifestWriter(IFileSystem files, string directory, int replaceAtBytes)
 {
@@ -18,8 +18,8 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
 
     private string FinalPath => EngineFiles.PathOf(directory, EngineFiles.Manifest);
 
-    // Goes on with a manifest that was read and has no torn end. What was read is durable when this returns: a process that
-    // was killed may have left it in the page cache only.
+    // Continues an existing manifest that has no torn tail. It syncs the manifest first, because a killed process may
+    // have left it only in the page cache.
     public void Continue(ManifestContent content)
     {
         using (IFile file = files.Open(FinalPath, OpenMode.ReadWrite)) { file.Sync(); }
@@ -30,12 +30,12 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
         _mustReplace = false;
     }
 
-    // The next new file must not be mistaken for an older one.
+    // Sets the generation that the next manifest must exceed, so that it cannot be mistaken for an older one.
     public void ReplaceLater(ulong generation) => _generation = generation;
 
     /// <summary>Makes an edit durable.</summary>
     /// <param name="edit">The change.</param>
-    /// <param name="whole">The one edit that says all, this change included; for a new file.</param>
+    /// <param name="whole">Returns the whole state, including this change, in case the manifest is rewritten.</param>
     public void Append(ManifestEdit edit, Func<ManifestEdit> whole)
     {
         if (_mustReplace || (_end >= replaceAtBytes && _end >= 2 * _firstEnd))
@@ -46,7 +46,7 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
 
         using IFile file = EngineFiles.OpenExisting(files, FinalPath, OpenMode.ReadWrite);
 
-        // After a failure nobody knows what the file holds: then a new one is written.
+        // After a failure the file's content is unknown, so the next edit must rewrite it.
         _mustReplace = true;
         Encode(edit);
         file.Write(_end, _buffer.Written);
@@ -59,10 +59,10 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
     // An edit is left out, so the next one must write a whole manifest.
     public void Skip() => _mustReplace = true;
 
-    // Between two jobs: gives back the buffer.
+    // Frees the buffer. No job may be using the writer.
     public void Rest() => _buffer.Clear(mostKept: 256);
 
-    // Makes files that are there, and durable, an engine.
+    // Writes the first manifest of a directory whose files are already durable.
     public static void WriteFirst(IFileSystem files, string directory, ulong generation, ManifestEdit whole)
     {
         var writer = new ManifestWriter(files, directory, replaceAtBytes: int.MaxValue);
@@ -70,7 +70,7 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
         writer.Append(whole, () => whole);
     }
 
-    // A whole manifest: also what a checkpoint carries.
+    // Encodes a complete manifest with one edit. Checkpoints use this form too.
     public static void WriteWhole(ByteWriter buffer, ulong generation, ManifestEdit whole, IRecordCipher? cipher)
     {
         ManifestFormat.WriteHeader(buffer, generation, isEncrypted: cipher is not null);
@@ -97,7 +97,7 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
         _mustReplace = false;
     }
 
-    // Not synced, and overwritten by the next edit: it only has to be there when the edit before it rots.
+    // The seal is not synced, and the next edit overwrites it. It lets recovery detect later damage to the last edit.
     private void WriteSeal(IFile file)
     {
         Encode(edit: null);

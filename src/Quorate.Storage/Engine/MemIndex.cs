@@ -174,7 +174,7 @@ internal sealed unsafe class MemIndex
         }
     }
 
-    // The first node behind a slot's range, given the first node behind the page's range.
+    // The first node after a slot's range, given the first node after the page's range.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static byte* BoundOf(Page* page, int slot, byte* bound) =>
         slot + 1 < page->Count ? (byte*)Nodes(page)[slot + 1] : bound;
@@ -277,7 +277,7 @@ internal sealed unsafe class MemIndex
         }
     }
 
-    // A smaller range may have a longer prefix. Reading all keys again pays only if the heads tell few of them apart.
+    // A smaller range may have a longer prefix. Reading all keys again pays only if many heads are equal.
     private static void Narrow(Page* page, byte* bound)
     {
         int ties = 0;
@@ -301,7 +301,7 @@ internal sealed unsafe class MemIndex
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int BytesOf(int level) => sizeof(Page) + (Slots * sizeof(ulong) * (level == 0 ? 2 : 3));
 
-    // The bound is the first node behind the child's range, or null.
+    // The bound is the first node after the child's range, or null.
     private void Split(Page* parent, int slot, byte* bound)
     {
         const int Half = Slots / 2;
@@ -344,7 +344,7 @@ internal sealed unsafe class MemIndex
     private struct Target
     {
         public Page* Reached;
-        public byte* Bound; // The first node behind that page's range, or null.
+        public byte* Bound; // The first node after that page's range, or null.
         public byte* Before; // The node whose link will probably change.
         public byte* Tie; // A node whose key the search will read, or null.
         public int Splits;

@@ -4,25 +4,25 @@ using System.Runtime.InteropServices;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Records that are not in a file yet: a sorted list in native memory, with a <see cref="MemIndex"/>. One thread
-/// writes; any thread reads without a lock. Several versions of a key stand side by side, the newest first.
+/// The records that are not in a file yet: a sorted list in native memory, with a <see cref="MemIndex"/>. One thread
+/// writes, and any thread reads without a lock. The versions of a key are adjacent, newest first.
 /// </summary>
 /// <remarks>
-/// A node is complete before the pointer to it is published, and it never changes or moves afterwards except for its link;
-/// so a reader sees a whole node or none. Readers follow only versions up to their own sequence number.
-/// Node: header | key | value.
-/// In a large store most look-ups find nothing here, and the index says so only after several misses of the processor's cache. So there is a filter of the keys' prefixes as
-/// in a file, but with one word for all bits of a prefix, and so one miss (Putze, Sanders, Singler, "Cache-, hash- and space-efficient Bloom filters", 2007).
+/// A node (header | key | value) is complete before its pointer is published. It never moves, and only its link
+/// changes, so a reader sees a whole node or none. Readers ignore versions above their own sequence number.
+/// In a large store most lookups find nothing here, which costs several CPU cache misses in the index. A Bloom filter
+/// of key prefixes therefore comes first. It keeps all bits of a prefix in one word, so it costs one miss (Putze,
+/// Sanders, Singler, "Cache-, hash- and space-efficient Bloom filters", 2007).
 /// </remarks>
 internal sealed unsafe class MemTable : Shared
 {
     private const int MaxSteps = 64; // Along the list, from a node that the index has returned.
-    private const int MaxStaged = 16; // Their leaves fit into the processor's first cache.
-    private const int FirstSlabBytes = 1024; // A node may have thousands of stores with nothing new.
+    private const int MaxStaged = 16; // Their index leaves fit into the L1 cache.
+    private const int FirstSlabBytes = 1024; // A node may have thousands of empty memtables.
     private const int LargestSlabBytes = 1024 * 1024;
     private const int LeastWords = 8;
     private const int FilterGrowth = 4;
-    private const int KeysPerWord = 8; // At most, when the filter grows: then one in twenty that are not here passes.
+    private const int KeysPerWord = 8; // The filter grows at this load, at which 5 % are false positives.
 
     private readonly List<nint> _slabs = [];
     private readonly nint[] _staged = new nint[MaxStaged]; // Complete nodes that are not in the list yet.
@@ -33,11 +33,13 @@ internal sealed unsafe class MemTable : Shared
     private int _freeBytes;
     private int _nextSlabBytes = FirstSlabBytes;
     private readonly FilterPrefixLength? _prefixLength;
-    private ulong[] _filter; // When it grows, readers go on with the one they have: what they may see is in it.
+    private ulong[] _filter; // A reader may keep using a replaced filter, which has all keys that it can see.
     private DeletedRanges? _deleted;
 
-    /// <param name="prefixLength">What the filter knows of a key; null: there is no filter.</param>
-    /// <param name="expected">As many records may come, so that the filter need not grow: that takes milliseconds.</param>
+    /// <param name="prefixLength">Selects the key prefix for the Bloom filter; null for no filter.</param>
+    /// <param name="expected">
+    /// The expected number of records. It sizes the filter, whose growth takes milliseconds.
+    /// </param>
     public MemTable(FilterPrefixLength? prefixLength = null, int expected = 0)
     {
         _prefixLength = prefixLength;
@@ -51,12 +53,12 @@ internal sealed unsafe class MemTable : Shared
     // An engine that is dropped without Dispose, as after a simulated crash, must not leak.
     ~MemTable() => FreeSlabs();
 
-    // Bytes of all records with their headers and the index.
+    // The size of all records, their headers and the index.
     public long Bytes { get; private set; }
 
     public int Count { get; private set; }
 
-    // The last sequence number before its records.
+    // Every record's sequence number exceeds this one.
     public ulong After { get; init; }
 
     /// <inheritdoc cref="MemIndex.KeyReads"/>
@@ -65,7 +67,7 @@ internal sealed unsafe class MemTable : Shared
     /// <inheritdoc cref="MemIndex.Descents"/>
     public long Descents => _index.Descents;
 
-    // It takes more than an empty one need take.
+    // True if the filter is larger than an empty memtable needs.
     public bool IsRoomy => _filter.Length > LeastWords;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -85,14 +87,14 @@ internal sealed unsafe class MemTable : Shared
         return order < 0 || (order == 0 && ((Header*)node)->Sequence > sequence);
     }
 
-    // Shows a node to readers, between two neighbors.
+    // Publishes a node to readers by linking it between two neighbors.
     public static void Link(byte* before, byte* node, byte* next)
     {
         ((Header*)node)->Next = (nint)next;
         Published.Write(&((Header*)before)->Next, node);
     }
 
-    // The sequence number is greater than all before it.
+    // Sequence numbers never decrease. Only the records of one range deletion share a number.
     public void Add(ulong sequence, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isTombstone)
     {
         Stage(sequence, key, value, isTombstone);
@@ -128,13 +130,13 @@ internal sealed unsafe class MemTable : Shared
         if (_stagedCount == 0) { return; }
         ReadOnlySpan<nint> nodes = _staged.AsSpan(0, _stagedCount);
         _stagedCount = 0;
-        if (_prefixLength is not null) { AddToFilter(nodes); } // Before anybody can see the records.
+        if (_prefixLength is not null) { AddToFilter(nodes); } // Before readers can see the records.
         _index.Add(nodes);
     }
 
-    // Deletes the keys that are here, each by itself, and remembers the range for the sake of older sources. So a key's versions say all
-    // that is known of it here, and a range counts only where there is none.
-    // Returns its steps over what was deleted before.
+    // Writes a tombstone for each live key of this memtable in the range, and stores the range to hide older sources. A
+    // range therefore applies only to keys that have no visible version here. Returns the number of tombstones and
+    // earlier ranges that it skipped.
     public int DeleteRange(ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         LinkStaged();
@@ -145,7 +147,7 @@ internal sealed unsafe class MemTable : Shared
             else { Add(sequence, Key(node), default, isTombstone: true); }
         }
 
-        // Whatever is deleted already stays deleted since then: only the gaps are new, and nothing ever changes for a reader.
+        // Only the gaps between existing ranges are added, so a range never changes under a reader.
         MemTable ranges = _deleted?.Ranges ?? new();
         _deleted = new(ranges, (_deleted?.Hull ?? KeyRanges.None).HullWith(lower, upper));
         long before = ranges.Bytes;
@@ -170,7 +172,7 @@ internal sealed unsafe class MemTable : Shared
         return skips;
     }
 
-    // True if a range that was deleted by then has keys that begin with the prefix.
+    // True if a range deleted as of the sequence number contains a key with the prefix.
     public bool HasRangesIn(ReadOnlySpan<byte> prefix, ulong sequence)
     {
         if (_deleted is not { } deleted || !deleted.Hull.MeetPrefix(prefix)) { return false; }
@@ -178,7 +180,7 @@ internal sealed unsafe class MemTable : Shared
         return range != null && Compaction.StartsAtOrBefore(Key(range), prefix);
     }
 
-    // True if one has keys between two; an empty upper bound is none.
+    // True if such a range overlaps the bounds. An empty upper bound means no bound.
     public bool HasRangesWithin(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong sequence)
     {
         if (_deleted is not { } deleted || !deleted.Hull.Meet(lower, upper)) { return false; }
@@ -186,11 +188,12 @@ internal sealed unsafe class MemTable : Shared
         return range != null && (upper.IsEmpty || Key(range).SequenceCompareTo(upper) < 0);
     }
 
-    // True if the key is in a range that was deleted by then.
+    // True if such a range contains the key.
     public bool IsInRange(ReadOnlySpan<byte> key, ulong sequence) =>
         _deleted is { } deleted && deleted.Hull.Contains(key) && RangeOf(key, sequence, out _, out _) != null;
 
-    // That range, which begins with its Key and ends before its Value. Null if there is none: then the key is between two others, or before the first, or behind the last.
+    // Returns the node of that range, whose Key and Value are its lower and upper bounds. If there is none, returns
+    // null and the neighboring ranges, which may be null too.
     public byte* RangeOf(ReadOnlySpan<byte> key, ulong sequence, out byte* before, out byte* behind)
     {
         before = behind = null;
@@ -247,7 +250,7 @@ internal sealed unsafe class MemTable : Shared
         return node;
     }
 
-    // The newest version of the last key before the given one; of the last key at all if it is null-like (hasKey is false).
+    // The newest visible version of the last key before the given one, or of the very last key if hasKey is false.
     public byte* LastBefore(ReadOnlySpan<byte> key, bool hasKey, ulong sequence)
     {
         while (true)
@@ -269,7 +272,7 @@ internal sealed unsafe class MemTable : Shared
         byte* next = Next(node);
         for (int steps = 0; next != null && Key(next).SequenceEqual(key); steps++)
         {
-            // A key that is written again and again has many versions: go round them.
+            // A frequently written key has many versions, so seek past them after a few steps.
             next = steps < 4 ? Next(next) : FirstNotBefore(key, 0);
         }
 
@@ -372,10 +375,11 @@ internal sealed unsafe class MemTable : Shared
         _free = (byte*)NativeMemory.AlignedAlloc((nuint)bytes, 8);
         _freeBytes = bytes;
         _slabs.Add((nint)_free);
-        _nextSlabBytes = Math.Min(_nextSlabBytes * 2, LargestSlabBytes); // A shard with little data takes little memory.
+        _nextSlabBytes = Math.Min(_nextSlabBytes * 2, LargestSlabBytes); // A small shard takes little memory.
     }
 
-    // Of a list of ranges, the one that has the key, and if there is none, those around it. They lie apart: of those that had been deleted by then, the last that begins at or before the key is the only one that may have it.
+    // Searches a memtable of ranges, as RangeOf describes. The ranges are disjoint, so only the last visible one that
+    // starts at or before the key can contain it.
     private byte* FindRange(ReadOnlySpan<byte> key, ulong sequence, out byte* before, out byte* behind)
     {
         before = null;
@@ -385,7 +389,7 @@ internal sealed unsafe class MemTable : Shared
         return before != null && key.SequenceCompareTo(Value(before)) < 0 ? before : null;
     }
 
-    // The one that has the key, or else the next.
+    // Returns the range that contains the key, or else the next one.
     private byte* RangeFrom(ReadOnlySpan<byte> key, ulong sequence)
     {
         byte* range = FindRange(key, sequence, out _, out byte* behind);
@@ -398,8 +402,10 @@ internal sealed unsafe class MemTable : Shared
         _slabs.Clear();
     }
 
-    /// <param name="Ranges">Lower bound -> upper bound; they lie apart from each other.</param>
-    /// <param name="Hull">One range that has them all: most reads are elsewhere, and ask no further.</param>
+    /// <param name="Ranges">
+    /// Disjoint ranges, each with its lower bound as the key and its upper bound as the value.
+    /// </param>
+    /// <param name="Hull">One range that covers them all, so that most reads need no search.</param>
     private sealed record DeletedRanges(MemTable Ranges, KeyRanges Hull);
 
     private struct Header
@@ -407,18 +413,18 @@ internal sealed unsafe class MemTable : Shared
         public ulong Sequence;
         public nint Next;
         public int KeyLength;
-        public int ValueLength; // -1: the key was deleted.
+        public int ValueLength; // -1 for a tombstone.
     }
 }
 
-/// <summary>Walks a memtable as of a sequence number.</summary>
+/// <summary>Iterates over a memtable as of a sequence number.</summary>
 /// <param name="table">The memtable.</param>
-/// <param name="sequence">The number.</param>
-/// <param name="hidesOlder">True if ranges were deleted where older sources are walked too.</param>
+/// <param name="sequence">The highest visible sequence number.</param>
+/// <param name="hidesOlder">True if the memtable has deleted ranges within the bounds of the scan.</param>
 internal sealed unsafe class MemTableCursor(MemTable table, ulong sequence, bool hidesOlder = false) : SourceCursor
 {
     private byte* _node;
-    private bool _hasGap; // The last key that was looked for was in no range, but between these two: mostly the next one is there too.
+    private bool _hasGap; // The last key lay between these two ranges, and the next key probably does too.
     private byte* _before;
     private byte* _behind;
 

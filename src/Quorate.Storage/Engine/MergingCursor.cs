@@ -2,15 +2,19 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Merges sources into one. The newest source comes first: of a key that several have, it gives that one's record, unless a newer one has deleted a range with it.</summary>
+/// <summary>
+/// Merges several sources into one. For each key it returns the record of the newest source, unless a deleted range of
+/// a newer source hides that record.
+/// </summary>
 /// <param name="sources">The newest first.</param>
 /// <param name="showsHidden">True if the caller skips what ranges hide, with <see cref="TrySkipDeleted"/>.</param>
 internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = false) : SourceCursor
 {
-    private readonly int _hiding = Array.FindIndex(sources, static source => source.HidesOlder); // The newest that does; -1: none.
+    // The newest source with deleted ranges, or -1.
+    private readonly int _hiding = Array.FindIndex(sources, static source => source.HidesOlder);
     private readonly Core.ByteWriter _key = new();
     private int _current = -1;
-    private int _second = -1; // The nearest of the other sources; -1: none is valid.
+    private int _second = -1; // The source whose key comes next after the current source's, or -1.
     private bool _isForward = true;
 
     public override bool IsValid => _current >= 0;
@@ -64,7 +68,7 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
     {
         if (!_isForward)
         {
-            // The others stand before the key; where they have it too, the loop below steps over it.
+            // The other sources are before the key. If a seek finds the key itself, the loop below skips it.
             ReadOnlySpan<byte> key = CopyKey();
             for (int i = 0; i < sources.Length; i++)
             {
@@ -110,7 +114,9 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
         Choose();
     }
 
-    /// <summary>If the cursor stands on a deleted or hidden row, takes one step in its direction.</summary>
+    /// <summary>
+    /// If the current row is deleted or hidden, takes one step in the cursor's direction and returns true.
+    /// </summary>
     public bool TrySkipDeleted()
     {
         if (PassesHidden()) { ChooseNearest(); }

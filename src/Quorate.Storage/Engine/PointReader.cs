@@ -3,16 +3,19 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Looks up single keys, newest source first, ruling out files by range and filter. For one thread; allocates only at first.</summary>
+/// <summary>
+/// Looks up single keys, newest source first, and rules out files by key range and Bloom filter. One thread uses it at
+/// a time, and it reuses its buffers.
+/// </summary>
 /// <remarks>
-/// A value is a view of its block, which is held until <see cref="Release"/>. Of a reader that finds very much the later values are
-/// copies: it must not keep more memory than the cache has.
+/// A returned value points into its block, which the reader holds until <see cref="Release"/>. Once it holds the
+/// maximum number of blocks it copies values instead, which bounds the memory pinned outside the cache.
 /// </remarks>
 internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
 {
-    private const int MostHeld = 32; // Half a MiB of blocks.
+    private const int MostHeld = 32;
     private const int MostComing = 64;
-    private const int MaxSkips = 4; // Deleted keys that TryGetFirst looks behind before it opens a cursor.
+    private const int MaxSkips = 4; // Tombstones that TryGetFirst skips before it opens a cursor.
     private const int MaxDemand = 64;
 
     private readonly TableCursor _cursor = new(BlockUse.Point);
@@ -21,15 +24,15 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
     private readonly Copies _copies = new();
     private readonly Block[] _held = new Block[MostHeld];
     private int _heldCount;
-    private TableFile? _apart; // Whose record was found last, if its value is in a value file: that is read only when it is wanted.
+    private TableFile? _apart; // The table of the last record found, if its value is separated and not read yet.
     private ValuePlace _place;
-    private readonly ByteWriter _headKey = new(); // Of the last lookup, if that returned only a head,
-    private (ReadState? State, ulong Sequence) _headOf; // and what it has read.
+    private readonly ByteWriter _headKey = new(); // The key of the last lookup, if it returned only a head.
+    private (ReadState? State, ulong Sequence) _headOf; // What that lookup read from.
     private int _demand = MaxDemand; // Above 0 while callers ask for at least a quarter of the separated values.
-    private readonly ulong[] _coming = new ulong[MostComing]; // Keys that will be asked for.
+    private readonly ulong[] _coming = new ulong[MostComing]; // The hashes of keys that were prefetched.
     private int _comingCount;
 
-    // Nobody looks any more at what was found.
+    // Invalidates all values that the reader has returned.
     public void Release()
     {
         _cursor.Release();
@@ -65,7 +68,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
         return true;
     }
 
-    // Asks the cache first, and tells it what was found elsewhere.
+    // Tries the record cache first, and adds to it what it finds in other sources.
     public bool TryGetHead(
         ReadState state, ulong sequence, RecordCache? records, ReadOnlySpan<byte> key, out ValueHead head)
     {
@@ -74,7 +77,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
         ulong hash = 0;
         if (records is not null)
         {
-            // What says where the records are has come meanwhile.
+            // The buckets that Prefetch requested have arrived by now, so the records can be prefetched.
             foreach (ulong coming in _coming.AsSpan(0, _comingCount)) { records.PrefetchRecord(coming); }
             _comingCount = 0;
             hash = RecordCache.HashOf(key);
@@ -137,7 +140,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
             head = HeadOf(found);
             if (!isTombstone) { return isThere; }
 
-            // The least key behind a deleted one.
+            // Continue at the smallest key after the tombstone.
             _from.Clear();
             _from.Raw(key);
             _from.U8(0);
@@ -247,7 +250,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
 
     private ulong WrittenAt(ReadOnlySpan<byte> key) => keys.WrittenAt is { } writtenAt ? writtenAt(key) : 0;
 
-    // The value under the cursor, or its head, for as long as the reader is not released.
+    // Returns the cursor's value, or its head, in memory that stays valid until Release.
     private ReadOnlySpan<byte> HeldValue()
     {
         _apart = _cursor.IsElsewhere ? _cursor.Table : null;
@@ -280,8 +283,9 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
         return value;
     }
 
-    // The first record at or after a key, deleted or not. Of equal keys the newest, which is the one met first. Versions of a key may lie in many
-    // files, and not the newest of them in the newest file; but where all was written before what is found, nothing is nearer.
+    // Finds the first record at or after a key, which may be a tombstone. Of equal keys, the newest source wins. The
+    // state machine's versions of a key may lie in many files, and the newest file need not have the newest version. A
+    // file can be skipped only if all its keys were written before the one already found.
     private unsafe bool TryFindFirst(
         ReadState state, ulong sequence, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from,
         out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value, out bool isTombstone)
@@ -302,7 +306,8 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
             key = MemTable.Key(node);
             value = MemTable.Value(node);
             isTombstone = MemTable.IsTombstone(node);
-            if (keys.SortsNewestFirst || key.SequenceEqual(from)) { return true; } // Nothing is nearer, nothing newer.
+            // Older sources cannot have a better match.
+            if (keys.SortsNewestFirst || key.SequenceEqual(from)) { return true; }
         }
 
         ulong writtenAt = found ? WrittenAt(key) : 0;
@@ -340,17 +345,17 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
     }
 }
 
-/// <summary>Point readers that no view uses now, and views that nobody knows: a read of one key makes no garbage.</summary>
+/// <summary>Pools of point readers and views, so that a point read allocates nothing.</summary>
 internal sealed class PointReaders(EngineContext context)
 {
-    private const int MostKept = 32; // More than threads read at once.
-    private const int MostKeptViews = 1024; // As many as may wait to be read; they hold nothing.
+    private const int MostKept = 32; // More than the number of threads that read at once.
+    private const int MostKeptViews = 1024; // Many views may be queued for reading, and a pooled one is small.
 
     private readonly Stack<PointReader> _free = new();
     private readonly Stack<ReadView> _freeViews = new();
     private readonly object _gate = new();
 
-    /// <summary>Records that were looked up without a cache, about.</summary>
+    /// <summary>The approximate number of lookups by views without a record cache.</summary>
     public int Looks { get; set; }
 
     public ReadCounter? Counter { get; } = context.Options.Counter;
@@ -361,7 +366,7 @@ internal sealed class PointReaders(EngineContext context)
 
     public bool ReadsDisk => context.Cache.IsThirsty && context.Files.ReadsWait;
 
-    /// <summary>Lets go of them: nobody reads.</summary>
+    /// <summary>Empties the pools of an idle engine.</summary>
     public void Rest()
     {
         using (Exclusive.Enter(_gate))
@@ -392,7 +397,7 @@ internal sealed class PointReaders(EngineContext context)
         }
     }
 
-    /// <summary>A view that shows nothing yet.</summary>
+    /// <summary>Returns a view that is not open yet.</summary>
     public ReadView TakeView()
     {
         using (Exclusive.Enter(_gate))

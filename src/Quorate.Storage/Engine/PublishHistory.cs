@@ -23,8 +23,8 @@ internal sealed class PublishHistory
         }
     }
 
-    // Returns a number that all writes of the entries after this one exceed, or null if that was too long ago.
-    // A publish can have the first steps of the next entry, so the entry's own publish will not do.
+    // Returns a sequence number that all writes of later entries exceed, or null if the history is too short. A publish
+    // can include the first steps of the next entry, so the entry's own publish cannot be used.
     public ulong? SequenceBefore(LogIndex entry)
     {
         using (Exclusive.Enter(_gate))

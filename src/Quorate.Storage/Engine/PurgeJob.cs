@@ -3,15 +3,15 @@ using System.Collections.Immutable;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Rewrites one table in its level without its garbage. Unlike a merge it needs no more room than what lives in that
-/// table, and none if nothing does.
+/// Rewrites one table in its level without its garbage. Unlike a compaction, it needs disk space only for the live
+/// records of that table.
 /// </summary>
-/// <param name="context">The engine's.</param>
+/// <param name="context">The engine's context.</param>
 /// <param name="view">The flushed state. The job disposes it.</param>
 /// <param name="table">The table.</param>
 /// <param name="level">Its level.</param>
 /// <param name="evacuated">The value files out of which it copies the table's values.</param>
-/// <param name="number">Of the new table. In level 0 it is greater than those of all files there.</param>
+/// <param name="number">The new table's number. In level 0 it is greater than those of all existing files.</param>
 /// <param name="reserved">How many numbers it may use. All but the first are for further value files.</param>
 internal sealed class PurgeJob(
     EngineContext context, ReadView view, TableFile table, int level, ImmutableArray<ulong> evacuated, ulong number,

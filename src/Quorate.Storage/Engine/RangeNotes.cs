@@ -55,7 +55,9 @@ internal sealed class RangeNotes
     }
 }
 
-/// <summary>Divides all keys into ranges, and has for each a sequence number that no write to it exceeds.</summary>
+/// <summary>
+/// Divides the key space into ranges, and keeps an upper bound on the sequence numbers of each range's writes.
+/// </summary>
 /// <param name="lowers">The first key of each range, in ascending order. The first one is empty.</param>
 internal sealed class LastWrites(byte[][] lowers)
 {

@@ -2,17 +2,18 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Part of a file, read at once because a merge wants all of it, block by block.</summary>
+/// <summary>A read-ahead buffer for a job that reads a whole file block by block.</summary>
 internal sealed class ReadAhead
 {
-    private const int Bytes = 64 * 1024; // Some twenty blocks: more of them at once save nothing.
+    private const int Bytes = 64 * 1024; // Larger reads gain nothing.
 
     private byte[] _bytes = [];
     private IFile? _file;
     private long _offset;
     private int _count;
 
-    // Bytes of a file, from what is at hand or with all that follows them. False if they are too many, or if the file ends before.
+    // Returns bytes of a file, and refills the buffer from their offset if necessary. Returns false if they exceed the
+    // buffer or the file, or if the read fails.
     public bool TryRead(IFile file, long offset, int length, out ReadOnlySpan<byte> bytes)
     {
         bytes = default;
@@ -25,7 +26,7 @@ internal sealed class ReadAhead
             try { _count = file.Read(offset, _bytes); }
             catch (IOException e) when (e is DiskException or CorruptFileException)
             {
-                return false; // What cannot be read may lie behind what is asked for.
+                return false; // The bad part may lie beyond the requested bytes.
             }
 
             _file = file;

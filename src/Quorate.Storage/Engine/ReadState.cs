@@ -4,12 +4,13 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Where the records are: the memtable being written, those waiting for their flush (newest first), the files. Immutable but for
-/// what is added to the first memtable; keeps all of it alive.
+/// The sources that a reader sees: the active memtable, the memtables awaiting a flush (newest first), and the tables.
+/// It holds a reference to each, and is immutable except for writes to the active memtable. RocksDB calls this a
+/// SuperVersion.
 /// </summary>
 internal sealed class ReadState : Shared
 {
-    // Takes references.
+    // Acquires its own references.
     public ReadState(MemTable active, ImmutableArray<MemTable> waiting, TableSet tables)
     {
         MemTables = waiting.Insert(0, active);
@@ -18,7 +19,7 @@ internal sealed class ReadState : Shared
         tables.Acquire();
     }
 
-    // Only the files: the flushed state.
+    // The flushed state, which has no memtables.
     public ReadState(TableSet tables)
     {
         MemTables = [];
@@ -30,7 +31,8 @@ internal sealed class ReadState : Shared
 
     public TableSet Tables { get; }
 
-    // A cursor as of a sequence number. It shows deleted and hidden rows too, and is right only within the bounds.
+    // Opens a cursor as of a sequence number. It also stops at deleted and hidden rows, and is correct only within the
+    // bounds.
     public MergingCursor OpenCursor(
         ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, DeadRuns? dead,
         BlockUse use = BlockUse.Scan, Action<byte[]>? skipped = null)
@@ -42,7 +44,7 @@ internal sealed class ReadState : Shared
         return new(sources, showsHidden: true);
     }
 
-    // For jobs: a cursor on the memtables and so many of the newest runs, with their tombstones.
+    // For jobs: opens a cursor on the memtables and the given number of newest runs, including their tombstones.
     public MergingCursor OpenNewest(int runs, ulong sequence)
     {
         var sources = new SourceCursor[MemTables.Length + runs];
@@ -50,7 +52,7 @@ internal sealed class ReadState : Shared
         return new(sources);
     }
 
-    // True if a deleted range has keys that begin with the prefix, or may have.
+    // True if a deleted range may contain a key with the prefix.
     public bool HasRangesIn(ReadOnlySpan<byte> prefix, ulong sequence)
     {
         foreach (MemTable table in MemTables)
@@ -115,7 +117,7 @@ internal sealed class ReadView(PointReaders readers) : IReadView
 
     private PointReader Reader => _reader ??= readers.Take();
 
-    /// <summary>Begins to show a state, whose reference it takes over.</summary>
+    /// <summary>Points the view at a state, and takes over the caller's reference.</summary>
     public ReadView Open(
         ReadState state, ulong sequence, LogIndex applied, RecordCache? records = null, DeadRunHints dead = default)
     {
@@ -150,7 +152,7 @@ internal sealed class ReadView(PointReaders readers) : IReadView
     public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
         new StoreCursor(State, _sequence, lower, upper, _dead, readers.Counter);
 
-    // A cursor that skips blocks must not tell other readers that no row lives there.
+    // A cursor that skips damaged blocks must not report dead runs, because those blocks may hold live rows.
     public ICursor OpenScan(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, Action<byte[]>? skipped) =>
         new StoreCursor(
             State, _sequence, lower, upper, skipped is null ? _dead : default, readers.Counter, BlockUse.Sample,
@@ -199,7 +201,7 @@ internal sealed class ReadView(PointReaders readers) : IReadView
 
     public void GiveBack()
     {
-        if (_state is null) { return; } // It may be somebody's already.
+        if (_state is null) { return; } // It was disposed, and may be in the pool already.
         Dispose();
         readers.Return(this);
     }

@@ -4,9 +4,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Decides when the engine returns the space of deleted and overwritten rows, although no merge is due. A pass surveys
-/// the store, flushes, purges tables, empties sparse value files, and repeats while the store shrinks.
-/// Value files with much garbage are also emptied outside a pass.
+/// Decides when the engine reclaims the space of deleted and overwritten rows although no compaction is due. A pass
+/// surveys the store, flushes, purges tables, empties sparse value files, and repeats while the store shrinks. Value
+/// files with much garbage are also emptied outside a pass.
 /// </summary>
 internal sealed class Reclaimer(EngineOptions options)
 {
@@ -47,7 +47,7 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <summary>True during a pass.</summary>
     public bool IsUnderWay => _step != Step.None;
 
-    /// <summary>True if the disk is nearly full, or the last merge may have failed for that reason.</summary>
+    /// <summary>True if the disk is nearly full, or the last compaction may have failed for that reason.</summary>
     public bool LacksSpace => _isShortOfSpace || _hasMergeFailed;
 
     /// <inheritdoc cref="ValueCollector.Damaged"/>
@@ -62,7 +62,7 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <summary>A row was written, and may have replaced a larger one.</summary>
     public void NotePut() => _puts++;
 
-    /// <summary>Asks that the next full compaction leave no dead value of some class.</summary>
+    /// <summary>Requests that the next full compaction remove all dead values of the given class.</summary>
     public void RequestErasure(ValueErasure erasure)
     {
         if (erasure > _erasure) { _erasure = erasure; }
@@ -77,10 +77,12 @@ internal sealed class Reclaimer(EngineOptions options)
         (_isThorough, _erasure) = (true, ValueErasure.None);
     }
 
-    /// <summary>A merge has ended. If it lacked room, purges go first, because they need less.</summary>
+    /// <summary>
+    /// Records the end of a compaction. After a failure, purges go first, because they need less space.
+    /// </summary>
     public void Merged(bool failed) => (_hasMergeFailed, _isWanted) = (failed, _isWanted || failed);
 
-    /// <summary>True if other merges have to wait for a pass that is under way.</summary>
+    /// <summary>True if compactions must wait for the current pass.</summary>
     public bool GoesFirst(int pressure) => _hasMergeFailed || (_isShortOfSpace && pressure < 500);
 
     /// <summary>Begins a pass if there may be garbage.</summary>
@@ -90,12 +92,12 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <param name="isShortOfSpace">True if the disk is nearly full.</param>
     public void Begin(long written, long stored, long records, bool isShortOfSpace)
     {
-        // Each put may have replaced an average row. It counts again at every look, so even one leads to a pass.
+        // Each put may have replaced an average row. It is counted again at every call, so even one leads to a pass.
         long replaced = Math.Max(stored / Math.Max(1, records), 1 + (options.MinGarbageBytes / MaxLooksAfterPut));
         _suspectedBytes += (long)Int128.Min(options.MinGarbageBytes, (Int128)_puts * replaced);
         _isWanted |= _puts > 0 && _suspectedBytes >= options.MinGarbageBytes && written < options.MemTableBytes;
 
-        // Under load, merges by size drop garbage anyway, and a purge would duplicate their work.
+        // Under load, compactions by size drop garbage anyway, and a purge would duplicate their work.
         bool isBusy = !isShortOfSpace && written >= options.MemTableBytes / 64;
         _part = isBusy ? (written >= options.MemTableBytes ? MinPart : 4)
             : isShortOfSpace || stored <= (long)SmallStoreFiles * options.FileBytes ? MaxPart : IdlePart;
@@ -104,7 +106,7 @@ internal sealed class Reclaimer(EngineOptions options)
         (_isShortOfSpace, _hasCollectionFailed) = (isShortOfSpace, false);
         if (_step == Step.Flush)
         {
-            // The flush may lack the room that a purge would free.
+            // The flush may need the space that a purge would free.
             (_step, _isWanted) = (Step.SurveyFiles, true);
         }
         else if (_step == Step.None && _isWanted)
@@ -188,7 +190,7 @@ internal sealed class Reclaimer(EngineOptions options)
         return (next.Table, next.Level, _values.Files);
     }
 
-    /// <summary>A purge has ended. After a failure the next table gets its turn, and may make room.</summary>
+    /// <summary>Records the end of a purge. After a failure the next table is tried, which may free space.</summary>
     public void Purged(bool failed)
     {
         _isWanted |= failed;

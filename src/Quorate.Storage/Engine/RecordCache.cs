@@ -6,31 +6,37 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Small records that views have looked up, found by the whole key: a look here takes a tenth of the time of one through memtables and tables. Readers fill it, on any thread;
-/// the owner tells what he changes, and sizes it by what it has earned.
+/// A row cache of small records, indexed by whole key. A hit takes a tenth of the time of a lookup through memtables
+/// and tables. Readers fill it on any thread. The owner marks the keys that it writes, and sizes the cache by its
+/// misses.
 /// </summary>
 /// <remarks>
-/// A record is used as long as its key, or one that shares its mark, was not written since it was read, and only by views that have seen that write. So a view never gets what is
-/// newer or older than itself, and the owner needs no lock. Records stand one behind the other in a ring that is overwritten: no garbage, and nothing to be moved.
+/// Keys hash to marks, each of which holds the sequence number of its last write. A record is valid only if it was read
+/// at or after that write, and only for views that have seen the write. A view therefore never gets a newer or older
+/// value than its own, and the owner needs no lock. Records are appended to a ring buffer that overwrites the oldest,
+/// so nothing is allocated or moved.
 /// </remarks>
 internal sealed class RecordCache
 {
     public const long LeastBytes = 1024 * 1024;
 
-    private const int PartCount = 16; // So that readers seldom wait for each other.
-    private const int LineBytes = 64; // Of the processor's cache.
-    private const int Ways = 8;       // Places of a key: one line.
-    private const int BytesOfPlace = 64; // Twice as many places as records fit, so that those that were overwritten are still known for a while.
-    private const int BytesOfMark = 256; // Few enough to stay in the processor's cache.
-    private const int StartBytes = 4; // Of a key, which tell rows of one kind from others.
+    private const int PartCount = 16; // Reduces lock contention.
+    private const int LineBytes = 64; // A CPU cache line.
+    private const int Ways = 8;       // Slots per bucket, which fill one cache line.
+
+    // Ring bytes per slot. The slots outnumber the records about two to one, so overwritten records are remembered for
+    // a while.
+    private const int BytesOfPlace = 64;
+    private const int BytesOfMark = 256; // Ring bytes per mark. The marks should stay in the CPU cache.
+    private const int StartBytes = 4; // The leading bytes of a key, which identify the type of row.
 
     private readonly Part[] _parts = new Part[PartCount];
-    private readonly ulong[] _written; // By place of the key: the sequence number of the last write there.
-    private readonly ulong[] _deleted = new ulong[256]; // By the start of the keys: that of the last deleted range.
-    private ulong _since; // Older views do not use the cache.
+    private readonly ulong[] _written; // By mark: the sequence number of the last write.
+    private readonly ulong[] _deleted = new ulong[256]; // By key start: the sequence number of the last range deletion.
+    private ulong _since; // Older views and records are not served.
 
-    /// <param name="bytes">Of records; places and marks take a sixth more. A power of two.</param>
-    /// <param name="sequence">The owner's last write.</param>
+    /// <param name="bytes">The capacity for records, a power of two. Slots and marks take a sixth more.</param>
+    /// <param name="sequence">The sequence number of the owner's last write.</param>
     public RecordCache(long bytes, ulong sequence)
     {
         Bytes = bytes;
@@ -39,10 +45,10 @@ internal sealed class RecordCache
         for (int i = 0; i < PartCount; i++) { _parts[i] = new Part((int)(bytes / PartCount)); }
     }
 
-    /// <summary>Bytes that records may take.</summary>
+    /// <summary>The capacity for records.</summary>
     public long Bytes { get; }
 
-    /// <summary>What was asked for since the last call.</summary>
+    /// <summary>Returns the counters and resets them.</summary>
     /// <returns>The lookups, the misses that twice the memory would have avoided, and the records added.</returns>
     public (int Looks, int Regrets, int Added) TakeCounts()
     {
@@ -51,12 +57,14 @@ internal sealed class RecordCache
         return (looks, regrets, added);
     }
 
-    /// <summary>The owner writes a key.</summary>
+    /// <summary>Invalidates a key that the owner is about to write.</summary>
     /// <param name="hash">See <see cref="HashOf"/>.</param>
-    /// <param name="sequence">The write's, which no view has seen yet.</param>
+    /// <param name="sequence">The write's sequence number, which no view has seen yet.</param>
     public void Written(ulong hash, ulong sequence) => _written[MarkOf(hash)] = sequence;
 
-    /// <summary>The owner deletes a range: of keys that start like those in it, what was read before is forgotten.</summary>
+    /// <summary>
+    /// Invalidates all keys that start like those of a deleted range, or all keys if its bounds start differently.
+    /// </summary>
     public void WrittenRange(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong sequence)
     {
         if (lower.Length >= StartBytes && upper.StartsWith(lower[..StartBytes])) { _deleted[StartOf(lower)] = sequence; }
@@ -65,16 +73,17 @@ internal sealed class RecordCache
 
     /// <summary>Finds a record.</summary>
     /// <param name="hash">See <see cref="HashOf"/>.</param>
-    /// <param name="sequence">The view's.</param>
+    /// <param name="sequence">The view's sequence number.</param>
     /// <param name="key">The key.</param>
-    /// <param name="copies">Takes the value.</param>
+    /// <param name="copies">The buffer into which the value is copied.</param>
     /// <param name="value">The value.</param>
     public bool TryGet(ulong hash, ulong sequence, ReadOnlySpan<byte> key, Copies copies, out ReadOnlySpan<byte> value)
     {
         Part part = _parts[hash >> 60];
         using (Exclusive.Enter(part))
         {
-            // Only now: who has put a newer record there had seen its write, and so is it seen here.
+            // The mark is read under the lock. A reader that added a newer record had seen its write, so this thread
+            // sees that write too.
             ulong written = LastWrite(hash, key);
             if (part.TryFind(hash, key, written, out ulong readAt, out ReadOnlySpan<byte> found)
                 && written <= readAt && written <= sequence)
@@ -88,7 +97,9 @@ internal sealed class RecordCache
         return false;
     }
 
-    /// <summary>Keeps what a view has found elsewhere, if it is small and nothing newer.</summary>
+    /// <summary>
+    /// Adds a record that a view has read, unless it is too large or was overwritten since the view's publish.
+    /// </summary>
     public void Add(ulong hash, ulong sequence, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         Part part = _parts[hash >> 60];
@@ -99,7 +110,7 @@ internal sealed class RecordCache
         }
     }
 
-    /// <summary>Lets the processor fetch where a key's record is said to be.</summary>
+    /// <summary>Prefetches a key's mark and bucket into the CPU cache.</summary>
     public void PrefetchPlaces(ulong hash)
     {
         Prefetch(ref _written[MarkOf(hash)]);
@@ -108,7 +119,9 @@ internal sealed class RecordCache
         Prefetch(ref places[^1]); // An array is not aligned to cache lines.
     }
 
-    /// <summary>Lets it fetch the record, once that is there. Without the lock: what has changed meanwhile is only fetched in vain.</summary>
+    /// <summary>
+    /// Prefetches the record that the bucket points to. It takes no lock, because a race only wastes the prefetch.
+    /// </summary>
     public void PrefetchRecord(ulong hash)
     {
         ReadOnlySpan<byte> record = _parts[hash >> 60].RecordOf(hash);
@@ -119,7 +132,7 @@ internal sealed class RecordCache
         }
     }
 
-    /// <summary>A key's hash, by which it is found.</summary>
+    /// <summary>The hash that selects a key's partition, bucket and mark.</summary>
     public static ulong HashOf(ReadOnlySpan<byte> key) => BloomFilter.Hash(key);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -128,18 +141,19 @@ internal sealed class RecordCache
         if (Sse.IsSupported) { Sse.Prefetch0(Unsafe.AsPointer(ref at)); }
     }
 
-    // Shorter keys are in no range that is noted by its start.
+    // A shorter key cannot lie in a range that is recorded by its start.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int StartOf(ReadOnlySpan<byte> key) => key.Length < StartBytes ? 0 : key[0] ^ key[StartBytes - 1];
 
-    // Of the key, or of others that share its marks.
+    // An upper bound on the sequence number of the key's last write.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ulong LastWrite(ulong hash, ReadOnlySpan<byte> key) => Math.Max(Math.Max(_written[MarkOf(hash)], _deleted[StartOf(key)]), _since);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private int MarkOf(ulong hash) => (int)(hash & (ulong)(_written.Length - 1));
 
-    // Record: Head | key | value, from a multiple of eight on. Place: tag, 24 bits | where the record began, in eights since the beginning.
+    // Record: Head | key | value, aligned to 8 bytes. Slot: tag (24 bits) | the record's position in units of 8 bytes,
+    // counted across all laps of the ring.
     private sealed class Part(int bytes)
     {
         private const int TagShift = 40;
@@ -149,7 +163,7 @@ internal sealed class RecordCache
         private readonly byte[] _ring = ByteArrays.AllocateUninitialized(bytes); // Unwritten pages take no memory.
         private readonly ulong[] _places = new ulong[bytes / BytesOfPlace];
         private readonly ulong[] _lastReads = new ulong[4 * SectorsPerLap]; // By sector: no record there is newer.
-        private long _end = 8; // Where the next record begins; 0 is an empty place.
+        private long _end = 8; // The position of the next record. 0 means an empty slot.
         private int _looks;
         private int _regrets;
         private int _added;
@@ -211,7 +225,7 @@ internal sealed class RecordCache
 
         public void Add(ulong hash, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, ulong readAt)
         {
-            if ((ulong)_end >> 3 > AtMask) // After terabytes.
+            if ((ulong)_end >> 3 > AtMask) // The position overflows after terabytes.
             {
                 Array.Clear(_places);
                 _end = 8;
@@ -221,7 +235,7 @@ internal sealed class RecordCache
             int offset = (int)(_end % _ring.Length);
             if (offset + length > _ring.Length)
             {
-                _end += _ring.Length - offset; // A record stands in one piece.
+                _end += _ring.Length - offset; // A record never wraps around.
                 offset = 0;
             }
 
@@ -230,7 +244,7 @@ internal sealed class RecordCache
             key.CopyTo(record[Head.Bytes..]);
             value.CopyTo(record[(Head.Bytes + key.Length)..]);
 
-            // In the place that the key had, else of the oldest.
+            // Reuse the key's slot, or else that of the oldest record.
             ulong tag = TagOf(hash);
             Span<ulong> places = PlacesOf(hash);
             int at = 0;
@@ -273,7 +287,9 @@ internal sealed class RecordCache
     }
 }
 
-/// <summary>Values that a reader has copied, until it is released. Used again and again.</summary>
+/// <summary>
+/// A reusable buffer for the values that a reader has copied. They are valid until the reader is released.
+/// </summary>
 internal sealed class Copies
 {
     private const int ChunkBytes = 16 * 1024;
@@ -285,7 +301,7 @@ internal sealed class Copies
     {
         if (_used + value.Length > _chunk.Length)
         {
-            _chunk = new byte[Math.Max(ChunkBytes, value.Length)]; // Whoever looks at values in the last one keeps it.
+            _chunk = new byte[Math.Max(ChunkBytes, value.Length)]; // Spans keep the previous chunk alive.
             _used = 0;
         }
 

@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Takes a key and the bytes that count for it.</summary>
+/// <summary>Receives a key and the number of bytes attributed to it.</summary>
 public delegate void RowWeigher(ReadOnlySpan<byte> key, long bytes);
 
 /// <summary>Estimates how the size of a store is distributed over its keys.</summary>
@@ -11,11 +11,11 @@ public static class RowSampler
     private const int Samples = 1024; // Blocks of the whole store, and at least one of each table.
 
     /// <summary>
-    /// Reports sampled keys, each with the bytes for which it stands. Overwritten rows count until a merge drops them,
-    /// and deleted ranges do not count. It reads files, so it belongs in a job.
+    /// Reports sampled keys, each with the bytes that it represents. Overwritten rows count until a compaction drops
+    /// them, and deleted ranges do not count. It reads files, so it belongs in a job.
     /// </summary>
     /// <param name="view">From <see cref="StorageEngine.OpenReadView"/>.</param>
-    /// <param name="weigh">Gets the keys.</param>
+    /// <param name="weigh">Receives the keys.</param>
     public static void Sample(IReadView view, RowWeigher weigh)
     {
         ArgumentNullException.ThrowIfNull(view);
@@ -67,7 +67,7 @@ public static class RowSampler
             long start = table.OffsetOf(table.Info.Smallest, cursor);
             for (long at = start + (step / 2); at < start + table.Bytes; at += step)
             {
-                // An offset behind the block lies in the filter or the index.
+                // An offset past the end of the block lies in the filter or the index.
                 cursor.SeekBlock(at);
                 if (cursor.IsValid && at < cursor.BlockOffset + cursor.Block.StoredLength) { WeighBlock(step); }
             }
@@ -77,7 +77,7 @@ public static class RowSampler
             cursor.Release();
         }
 
-        // The block stands for so many bytes of the table. They count for its first key.
+        // The block represents this many bytes of the table, which are attributed to its first key.
         void WeighBlock(long bytes)
         {
             long stored = cursor.Block.StoredLength;

@@ -1,9 +1,9 @@
-// The engine's readers run on any thread. All that this needs of System.Threading is in this file; nothing of it decides
-// anything, so the engine stays deterministic when it is driven from one thread.
+// The engine's readers run on any thread. This file holds all uses of System.Threading that they need. None of them
+// makes a decision, so the engine is deterministic when one thread drives it.
 #pragma warning disable RS0030 // Reference counts, one short lock and the publication of memtable nodes to readers.
 namespace Quorate.Storage.Engine;
 
-/// <summary>Something that several threads hold on to and that is freed with its last reference. Born with one.</summary>
+/// <summary>A thread-safe reference count that starts at one. The last release frees the object.</summary>
 internal abstract class Shared
 {
     private int _references = 1;
@@ -21,13 +21,13 @@ internal abstract class Shared
         if (now == 0) { Free(); }
     }
 
-    // True if so many hold it, as far as this thread can tell: whoever asks knows that nobody else takes a reference meanwhile.
+    // The caller must ensure that no other thread can acquire a reference meanwhile.
     public bool IsHeldBy(int holders) => Volatile.Read(ref _references) == holders;
 
-    // On the thread that let go last.
+    // Runs on the thread that released the last reference.
     protected abstract void Free();
 
-    // Nobody holds it and nobody can find it: it is born again, with one reference.
+    // Resets the count of a pooled object to one. No other thread may be able to reach the object.
     protected void Renew()
     {
         Core.Invariant.Holds(_references == 0, $"{GetType().Name} is renewed while it has {_references} references");
@@ -51,7 +51,7 @@ internal readonly ref struct Exclusive : IDisposable
     public void Dispose() => Monitor.Exit(_gate);
 }
 
-/// <summary>A pointer written by one thread and followed by others, who then see all that was written before it.</summary>
+/// <summary>Volatile accesses. A thread that reads a published value also sees everything written before it.</summary>
 internal static unsafe class Published
 {
     public static byte* Read(nint* slot) => (byte*)Volatile.Read(ref *slot);

@@ -3,7 +3,7 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Passes over the damaged blocks of a level on its way forward, and reports the last key of each.</summary>
+/// <summary>A forward cursor that skips the damaged blocks of a level, and reports the last key of each.</summary>
 internal sealed class SkippingCursor(
     ImmutableArray<TableFile> tables, BlockUse use, KeyRanges deleted, Action<byte[]> skipped)
     : LevelCursor(tables, use, deleted)

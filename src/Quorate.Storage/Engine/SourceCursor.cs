@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Walks one source of records (a memtable, a file, a level, or a merge of them) in key order, both ways. Each key once;
-/// deleted keys are records too. When it is not valid, only the Seek methods may be called.
+/// A bidirectional iterator over one source: a memtable, a file, a level, or a merge of them. It returns each key once,
+/// including tombstones. While it is not valid, only the Seek methods may be called.
 /// </summary>
 internal abstract class SourceCursor
 {
@@ -13,17 +13,17 @@ internal abstract class SourceCursor
     // Valid until the cursor moves.
     public abstract ReadOnlySpan<byte> Key { get; }
 
-    // Valid until the cursor moves or is released; of a memtable, as long as that.
+    // Valid until the cursor moves or is released. A value in a memtable is valid as long as the memtable.
     public abstract ReadOnlySpan<byte> Value { get; }
 
     public abstract bool IsTombstone { get; }
 
-    // Where the value is, if it does not stand in its table. Only Value reads it.
+    // The pointer to a separated value, or the default. Getting it does not read the value file.
     public virtual ValuePlace Place => default;
 
     public virtual ValueHead Head => new(Value);
 
-    // The value as its value file stores it. Only for a record with a place.
+    // The value as its value file stores it. Only for a separated value.
     public virtual ReadOnlySpan<byte> StoredValue => Value;
 
     public virtual ulong ValueHash => RowHash.OfValue(Value);
@@ -32,23 +32,23 @@ internal abstract class SourceCursor
 
     public abstract void SeekLast();
 
-    // To the first key at or after the given one.
+    // Moves to the first key at or after the given one.
     public abstract void Seek(ReadOnlySpan<byte> key);
 
-    // To the last key before the given one.
+    // Moves to the last key before the given one.
     public abstract void SeekBefore(ReadOnlySpan<byte> key);
 
     public abstract void Next();
 
     public abstract void Previous();
 
-    // True if ranges were deleted here, which hide what older sources have.
+    // True if the source has deleted ranges, which hide the records of older sources.
     public virtual bool HidesOlder => false;
 
-    // If an older source stands in such a range, moves it out of it, on or back: however much that was, it is one step.
+    // If an older source's key lies in such a range, moves that source past the range with one seek and returns true.
     public virtual bool Pass(SourceCursor older, bool isForward) => false;
 
-    // Lets go of what it holds of its source. It may be used again: a cursor on a table after On.
+    // Releases the cursor's references. It can be used again, which for a TableCursor requires On.
     public virtual void Release()
     {
     }

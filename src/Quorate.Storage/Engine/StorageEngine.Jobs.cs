@@ -3,31 +3,36 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-// How memtables become files and files become fewer: jobs out, results in, one edit of the manifest for each change.
+// Flushes, compactions and cleanup: this part hands out jobs, and installs their results through manifest edits.
 public sealed partial class StorageEngine
 {
     private readonly ManifestWriter _manifest;
-    private readonly List<(MemTable Table, LogPosition Position)> _waiting = []; // For their flush; the oldest first.
-    private readonly List<TableChange> _pending = [];  // Done, but not in the manifest yet.
-    private readonly List<EngineFile> _unused = [];    // In no version and held by no one. Under the gate.
-    private readonly List<ulong> _leftOver = [];       // Numbers of files that failed jobs may have begun.
+
+    // Memtables awaiting a flush, oldest first.
+    private readonly List<(MemTable Table, LogPosition Position)> _waiting = [];
+    private readonly List<TableChange> _pending = [];  // Finished changes that await a manifest edit.
+    private readonly List<EngineFile> _unused = [];    // Obsolete files without references. Guarded by _gate.
+    private readonly List<ulong> _leftOver = [];       // The numbers of files that failed jobs may have created.
     private readonly Reclaimer _reclaimer;
-    private readonly List<MemTable> _spilled = [];     // Those of the waiting memtables that end within a publish.
+    private readonly List<MemTable> _spilled = [];     // The waiting memtables that end between two publishes.
     private TableSet _tables;
-    private TableSet? _durable; // What the manifest holds, while it is behind because of spilled writes.
-    private TableSet? _settled; // Of these nothing is to be merged by size.
+    private TableSet? _durable; // The manifest's tables, while spilled writes keep it behind _tables.
+    private TableSet? _settled; // The last set of tables that needed no compaction by size.
     private ulong _nextFile;
-    private ulong _level0Next; // Numbers before that of the flush that is out, for files of a merge within level 0: it is older.
+
+    // The file numbers from _level0Next up to _level0End are reserved just below that of the running flush. Outputs in
+    // level 0 take them, because that level is ordered by number and their data is older than the flush's.
+    private ulong _level0Next;
     private ulong _level0End;
     private bool _flushRequested;
     private bool _compactAllRequested;
-    private LogIndex? _reclaimAfter; // What is to be reclaimed counts from this flush on.
-    private int _reclaimLevel = TableSet.LevelCount; // Whose files go down, or are rewritten, now.
-    private ulong _reclaimBefore; // Of that level, files with lower numbers,
-    private ulong _reclaimStart;  // and of the lowest level those with numbers below this.
+    private LogIndex? _reclaimAfter; // A requested full compaction starts once Flushed reaches this index.
+    private int _reclaimLevel = TableSet.LevelCount; // The level that it is compacting; LevelCount if none is running.
+    private ulong _reclaimBefore; // That level's files with lower numbers remain to be compacted.
+    private ulong _reclaimStart;  // The same limit for the lowest level in use.
     private long _heldBytes;
-    private long _writtenBytes; // Since the last look for garbage. The active memtable's bytes are still to be added.
-    private bool _isFlushing;    // From the job until its edit is durable; the same for the others.
+    private long _writtenBytes; // Since the last LookForGarbage, once ActiveBytes is added.
+    private bool _isFlushing;    // Set from the start of the job until its edit is installed, like _isCompacting.
     private bool _isCompacting;
     private bool _wasPurgeLast;
     private bool _isManifestOut;
@@ -35,8 +40,8 @@ public sealed partial class StorageEngine
     private bool _isCleaning;
 
     /// <summary>
-    /// Asks for a flush of everything published, though the memtable is not full. If something is written but not published, the
-    /// flush waits for the next publish and contains it too.
+    /// Requests a flush of everything published, even if the memtable is not full. If there are unpublished writes, the
+    /// flush waits for the next publish and includes them.
     /// </summary>
     public void RequestFlush()
     {
@@ -45,12 +50,15 @@ public sealed partial class StorageEngine
         else if (_active.Count > 0 || Applied != last) { Rotate(); }
     }
 
-    /// <summary>Asks for one merge of all files into the lowest level: drops everything that can be dropped. Needs as much free space as the files have.</summary>
+    /// <summary>
+    /// Requests one compaction of all files into the lowest level, which drops all garbage. It needs as much free space
+    /// as the files take.
+    /// </summary>
     public void RequestCompaction() => _compactAllRequested = true;
 
     /// <summary>
-    /// Asks for a flush of everything published, and then that all files be merged down, a few at a time, so that all is dropped that
-    /// can be. Merges that are needed more come first, and free space is needed for some files only. Asked again, it starts anew.
+    /// Requests a flush of everything published, followed by an incremental full compaction that drops all garbage.
+    /// Compactions by size take priority, and only a few files need free space at a time. Another request restarts it.
     /// </summary>
     /// <param name="erasure">The dead values that must leave the disk too.</param>
     public void RequestReclaim(ValueErasure erasure = ValueErasure.None)
@@ -61,7 +69,7 @@ public sealed partial class StorageEngine
     }
 
     /// <summary>
-    /// Starts to return the space of deleted and overwritten rows, if there may be enough. The owner calls it every
+    /// Starts to reclaim the space of deleted and overwritten rows, if there may be enough. The owner calls it every
     /// few seconds and then asks for jobs.
     /// </summary>
     /// <param name="hasForgotten">True if the compaction filter drops more than it did at the last call.</param>
@@ -75,32 +83,37 @@ public sealed partial class StorageEngine
         _dead.Age();
     }
 
-    /// <summary>True from <see cref="RequestReclaim"/> until its last merge has ended.</summary>
+    /// <summary>True from <see cref="RequestReclaim"/> until its last compaction has ended.</summary>
     public bool IsReclaiming => _reclaimAfter is not null || _reclaimLevel < TableSet.LevelCount;
 
-    /// <summary>Bytes of files that are in no version any more, but not deleted yet: views and checkpoints hold them.</summary>
+    /// <summary>
+    /// The size of the obsolete files that are not deleted yet, mostly because views or checkpoints hold them.
+    /// </summary>
     public long HeldBytes => _heldBytes;
 
     /// <summary>Bytes that flushes have written to files since the engine was opened.</summary>
     public long FlushedBytes { get; private set; }
 
-    /// <summary>Bytes that merges have written since the engine was opened. By <see cref="FlushedBytes"/>: the write amplification but one.</summary>
+    /// <summary>
+    /// Bytes that compactions and purges have written since the engine was opened. Divided by
+    /// <see cref="FlushedBytes"/>, it is the write amplification minus one.
+    /// </summary>
     public long MergedBytes { get; private set; }
 
     /// <summary>Records in files and in memory, deletions included.</summary>
     public long Records => _tables.Records + _active.Count + _waiting.Sum(static entry => (long)entry.Table.Count);
 
-    // A pass cannot advance during a spill, and the command that spills may wait for a merge.
+    // A pass cannot advance during a spill, and the command that spills may wait for a compaction.
     private bool PurgesGoFirst => !IsSpilling && _reclaimer.IsUnderWay && _reclaimer.GoesFirst(Pressure);
 
     // Under a load that always has a compaction due, the two take turns, so that the garbage stays bounded.
     private bool CollectionGoesFirst =>
         !IsSpilling && (!_wasPurgeLast || _tables.Level0Runs < _context.Options.Level0Files);
 
-    // A job keeps the level with which it has started.
+    // A job keeps the feature level with which it started.
     private EngineContext JobContext => _context with { SeparatesLargeValues = Level >= FeatureLevel.FifthRelease };
 
-    /// <summary>The next work to be run, or null. Several jobs may be out at once; the engine gives only such as may overlap.</summary>
+    /// <summary>Returns the next job, or null. All jobs that it has returned may run concurrently.</summary>
     /// <exception cref="CorruptFileException">A file that a compaction filter reads is damaged.</exception>
     /// <exception cref="DiskException">A file that a compaction filter reads could not be read.</exception>
     public EngineJob? NextJob()
@@ -115,16 +128,16 @@ public sealed partial class StorageEngine
         return job ?? NextClean();
     }
 
-    /// <summary>The same without merges: for who only wants in files what was written.</summary>
+    /// <summary>As <see cref="NextJob"/>, but it returns only flushes and manifest edits.</summary>
     public EngineJob? NextFlushJob() => _isDisposed ? null : NextFlush() ?? (EngineJob?)NextManifest();
 
     /// <summary>As <see cref="NextFlushJob"/>, but it also deletes unused files.</summary>
     public EngineJob? NextJobWithoutMerges() => _isDisposed ? null : NextFlushJob() ?? NextClean();
 
-    /// <summary>Takes a finished job's result. Ask for <see cref="NextJob"/> afterwards.</summary>
+    /// <summary>Installs the result of a finished job. Call <see cref="NextJob"/> afterwards.</summary>
     /// <param name="job">The job.</param>
     /// <param name="failed">
-    /// True if Run threw: its output is dropped and the work will be offered again, at once; wait a while before asking.
+    /// True if Run threw. The output is dropped and the work is offered again at once, so the caller should back off.
     /// </param>
     public void Complete(EngineJob job, bool failed)
     {
@@ -155,7 +168,7 @@ public sealed partial class StorageEngine
     /// <summary>Pins the files of the flushed state. The log still has the entries after its position.</summary>
     public EngineCheckpoint OpenCheckpoint() => new Checkpoint(_context, _durable ?? _tables, _nextFile, Flushed);
 
-    // The active memtable is full: it waits for its flush, and a new one begins.
+    // Queues the active memtable for a flush, and starts a new one.
     private void Rotate()
     {
         _flushRequested = false;
@@ -190,7 +203,7 @@ public sealed partial class StorageEngine
             return new FlushJob(JobContext, table, position, _nextFile++);
         }
 
-        // Entries without effect: only the position moves.
+        // The entries wrote nothing, so only the position advances.
         Probes.EmptyFlush.Hit();
         _pending.Add(new TableChange([], [], position));
         return null;
@@ -222,7 +235,7 @@ public sealed partial class StorageEngine
             return null;
         }
 
-        // The merge's files must count as older than that of a flush that is out.
+        // Outputs in level 0 need lower numbers than the file of a running flush.
         ulong reserved = (ulong)compaction.NumbersNeeded(_context.Options);
         bool isBehindFlush = compaction.ToLevel == 0 && _isFlushing;
         if (isBehindFlush && _level0End - _level0Next < reserved) { return null; }
@@ -248,12 +261,14 @@ public sealed partial class StorageEngine
             DamagedValueFiles = _reclaimer.DamagedValueFiles,
         };
         next += reserved;
-        if (compaction.ToLevel == 0 && _reclaimLevel == 0) { _reclaimBefore = Math.Max(_reclaimBefore, next); } // What was to go down is in the new files now.
+        // The full compaction must also move these outputs down.
+        if (compaction.ToLevel == 0 && _reclaimLevel == 0) { _reclaimBefore = Math.Max(_reclaimBefore, next); }
         return job;
     }
 
-    // An older build filled the levels from the top, and a merge may leave nothing of the lowest. The bottom decides the sizes of all
-    // others, so everything goes down until the bottom has files, as it is.
+    // The bottom level determines the sizes of the others, but it can be empty: an older build filled the levels from
+    // the top, and a compaction may drop all its records. This moves all levels below 0 down, without rewriting them,
+    // until the bottom has files.
     private bool Sink()
     {
         int by = 0;
@@ -265,7 +280,7 @@ public sealed partial class StorageEngine
         return true;
     }
 
-    // Nothing of these files can be seen, whatever becomes of those above them: they need not be read to go.
+    // Newer deleted ranges cover these files entirely, so they can be removed without being read.
     private bool DropHidden()
     {
         if (_tables.Hidden.IsEmpty) { return false; }
@@ -274,7 +289,7 @@ public sealed partial class StorageEngine
         return true;
     }
 
-    // Level by level to the lowest: only where all versions of a key meet can all be dropped that may be.
+    // Compacts level by level, because all garbage can be dropped only where all versions of a key meet.
     private Compaction? NextReclaim()
     {
         for (; _reclaimLevel < TableSet.LevelCount; _reclaimLevel++, _reclaimBefore = _nextFile)
@@ -303,7 +318,7 @@ public sealed partial class StorageEngine
         if (_isCompacting || (!_reclaimer.IsUnderWay && _tables.Values.DeadBytes == 0)) { return null; }
         using (Exclusive.Enter(_gate))
         {
-            // The purge may need the room of these files. A collection that waited for it would lose its turn.
+            // The purge may need the space of these files. A collection that waited for it would lose its turn.
             bool mayWait = !onlyValues || _reclaimer.LacksSpace;
             if (mayWait && (_isCleaning || _unused.Count + _leftOver.Count > 0)) { return null; }
         }
@@ -311,7 +326,7 @@ public sealed partial class StorageEngine
         var next = onlyValues ? _reclaimer.NextCollection(_tables) : _reclaimer.NextPurge(_tables);
         if (next is not { } purge) { return null; }
 
-        // As in a merge within level 0, the new file must count as older than that of a flush that is out.
+        // An output in level 0 needs a lower number than the file of a running flush.
         bool isBehindFlush = purge.Level == 0 && _isFlushing;
         if (isBehindFlush && _level0Next == _level0End) { return null; }
         (_isCompacting, _wasPurgeLast) = (true, true);
@@ -474,14 +489,14 @@ public sealed partial class StorageEngine
         _leftOver.AddRange(job.Numbers);
     }
 
-    // It is in no version any more.
+    // The file has left the current set of tables.
     private void Retire(EngineFile file)
     {
         _heldBytes += file.Length;
         file.MarkUnused(AddUnused);
     }
 
-    // On whatever thread held the file last.
+    // Runs on the thread that released the file's last reference.
     private void AddUnused(EngineFile file)
     {
         using (Exclusive.Enter(_gate))
@@ -493,6 +508,6 @@ public sealed partial class StorageEngine
             }
         }
 
-        file.Close(); // The next opening deletes it.
+        file.Close(); // The next Open deletes it.
     }
 }

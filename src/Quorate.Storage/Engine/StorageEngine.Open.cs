@@ -2,17 +2,19 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-// How an engine comes up: from nothing, from its files, or from a checkpoint of another replica.
+// Opening an engine: a new one, one from its own files, or one from another replica's checkpoint.
 public sealed partial class StorageEngine
 {
     /// <summary>Opens or creates the engine in a directory. Deletes files that are not in its manifest.</summary>
-    /// <param name="files">Where.</param>
-    /// <param name="directory">Nobody else may use it while the engine is open.</param>
-    /// <param name="options">Without problems. May differ from those it was written with.</param>
-    /// <param name="keys">What the owner says of its keys.</param>
-    /// <param name="cache">Shared by the node's engines; null for a small one of its own.</param>
-    /// <exception cref="CorruptFileException">The manifest or a file it names is damaged or missing. Nothing was changed.</exception>
-    /// <exception cref="DiskException">The disk refused.</exception>
+    /// <param name="files">The file system.</param>
+    /// <param name="directory">The directory, which the engine uses exclusively while it is open.</param>
+    /// <param name="options">Valid options. They may differ from those with which the files were written.</param>
+    /// <param name="keys">The state machine's description of its keys.</param>
+    /// <param name="cache">The node's shared block cache, or null for a small private one.</param>
+    /// <exception cref="CorruptFileException">
+    /// The manifest or one of its files is damaged or missing. Nothing was changed.
+    /// </exception>
+    /// <exception cref="DiskException">An I/O operation failed.</exception>
     public static StorageEngine Open(
         IFileSystem files, string directory, EngineOptions options, EngineKeys keys, BlockCache? cache = null)
     {
@@ -30,8 +32,8 @@ public sealed partial class StorageEngine
             TableSet tables = OpenTables(context, state, opened, values);
             tables.FindHiddenParts(options);
 
-            // Without a seal the last edit may be in the system's cache only: after a failed sync Linux shows its bytes, and no later
-            // sync writes them (Rebello et al., ATC 2020).
+            // Without a seal, the last edit may exist only in the page cache: after a failed fsync Linux still returns
+            // its bytes, and no later fsync writes them (Rebello et al., ATC 2020).
             if (content is { IsSealed: true }) { manifest.Continue(content); }
             else
             {
@@ -40,12 +42,12 @@ public sealed partial class StorageEngine
                 try { manifest.Append(whole, () => whole); }
                 catch (DiskException full) when (full.Fault == DiskFault.Full && content is not null)
                 {
-                    // The next edit replaces the manifest. Until then, the one on the disk must say the same.
+                    // The next edit replaces the manifest. Until then, the one on disk must describe the same state.
                     if (!IsOnDisk(files, directory, content)) { throw; }
                 }
             }
 
-            // Only now: what the manifest says is durable.
+            // Files may be deleted only now that the manifest is durable.
             DeleteUnknown(files, directory, names, [.. state.Tables.Select(static entry => entry.Table.Name), .. values.All.Select(static file => file.Name)]);
             return new StorageEngine(context, manifest, state, tables);
         }
@@ -57,20 +59,23 @@ public sealed partial class StorageEngine
     }
 
     /// <summary>
-    /// What an engine would stand at if it were opened; changes nothing. Opening deletes files that the manifest does not name,
-    /// so an owner that knows better must look first: a manifest that lost its end names too few.
+    /// Returns the position at which the engine would open, and changes nothing. <see cref="Open"/> deletes the files
+    /// that the manifest does not list, and a manifest that lost its tail lists too few. An owner that knows the
+    /// minimum position must therefore check it first.
     /// </summary>
     /// <exception cref="CorruptFileException">The manifest is damaged or missing.</exception>
-    /// <exception cref="DiskException">The disk refused.</exception>
+    /// <exception cref="DiskException">An I/O operation failed.</exception>
     public static LogPosition FlushedIn(IFileSystem files, string directory) =>
         ReadManifest(files, directory, files.List(directory))?.State.Position ?? LogPosition.Zero;
 
     /// <summary>
-    /// Makes a directory with received checkpoint files, already synced, an engine that can be opened. Reads every block of every
-    /// file.
+    /// Turns a directory of received and synced checkpoint files into an engine that can be opened. It verifies every
+    /// block of every file.
     /// </summary>
-    /// <exception cref="CorruptFileException">Manifest and files do not fit, or something in them is damaged. There is no engine then.</exception>
-    /// <exception cref="DiskException">The disk refused.</exception>
+    /// <exception cref="CorruptFileException">
+    /// The files are damaged or do not match the manifest. No engine was created.
+    /// </exception>
+    /// <exception cref="DiskException">An I/O operation failed.</exception>
     public static void InstallCheckpoint(IFileSystem files, string directory, ReadOnlySpan<byte> manifest)
     {
         string path = EngineFiles.PathOf(directory, EngineFiles.Manifest);

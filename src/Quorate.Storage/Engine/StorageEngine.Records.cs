@@ -1,18 +1,23 @@
 namespace Quorate.Storage.Engine;
 
-// How much memory views get for single records: as much as pays, out of the budget of blocks.
+// Sizes the record cache, whose memory comes out of the block cache's budget.
 public sealed partial class StorageEngine
 {
-    private const int LeastLooks = 1000; // By which it is judged.
-    private const int WorthIt = 64;      // Twice the memory, if one look in so many would have found more.
-    private const int MostIdle = 1000;   // Calls, until it is given back.
+    private const int LeastLooks = 1000; // Lookups between two decisions about the size.
+    private const int WorthIt = 64;      // The cache grows if more than one lookup in this many was an avoidable miss.
+    private const int MostIdle = 1000;   // Calls of Adapt without a decision, after which the cache is freed.
 
     private RecordCache? _records; // Changed under the gate.
-    private (int Looks, int Regrets, int Added) _asked; // Since it was judged.
-    private int _idle; // Calls since then.
+    private (int Looks, int Regrets, int Added) _asked; // Since the last decision.
+    private int _idle; // Calls of Adapt since the last decision.
 
-    /// <summary>Gives readers more memory if they have lacked it since the last call, and takes back what nobody uses. On the owner's thread, some times a second.</summary>
-    /// <param name="least">Bytes that they have whatever they ask for, so that simulated runs, which are short, try it too.</param>
+    /// <summary>
+    /// Grows the record cache if it is too small, and frees it if it is unused. The owner calls it several times a
+    /// second.
+    /// </summary>
+    /// <param name="least">
+    /// The size of a cache to create regardless of demand, so that short simulated runs use one too.
+    /// </param>
     public void Adapt(long least = 0)
     {
         if (_records is null && least > 0) { KeepRecords(least); }
@@ -41,7 +46,8 @@ public sealed partial class StorageEngine
         if (_records is not null) { KeepRecords(0); }
     }
 
-    // A power of two, from 16 KiB on; 0: none. Returns false if the block cache cannot spare that much.
+    // Replaces the record cache. The size is 0 or a power of two of at least 16 KiB. Returns false if the block cache
+    // cannot spare that much.
     internal bool KeepRecords(long bytes)
     {
         if (!_context.Cache.TryLend(_records?.Bytes ?? 0, bytes)) { return false; }

@@ -2,15 +2,15 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-// A node may have thousands of stores that nobody asks for anything.
+// Releases the resources of an idle engine, because a node may have thousands of them.
 public sealed partial class StorageEngine
 {
-    /// <summary>True once <see cref="Rest"/> has closed all, until somebody reads or a job ends.</summary>
+    /// <summary>True from when <see cref="Rest"/> has closed all files until a view is opened or a job ends.</summary>
     public bool IsResting { get; private set; }
 
     /// <summary>
-    /// Gives back what pays only while somebody reads or writes: caches, buffers, and what is in memory of files, which are closed unless a view or a job needs them. All of it comes back with whoever
-    /// needs it next. On the owner's thread, as often as it likes.
+    /// Frees caches and buffers. It also closes the files and drops their filters and index roots, unless a view or a
+    /// job needs them. Everything is restored on demand, so the owner may call it at any time.
     /// </summary>
     /// <returns>True if there were files to close.</returns>
     public bool Rest()
@@ -32,7 +32,7 @@ public sealed partial class StorageEngine
         return !hasWork && CloseFiles();
     }
 
-    // The owner may delete the files next, and who still reads them must have them open. What the disk refuses now, the reader is told.
+    // Reopens the files for the remaining readers, because the owner may delete them after Dispose.
     private void KeepReadable()
     {
         // As in CloseFiles: an older view may read files that the newest state has too.
@@ -43,7 +43,7 @@ public sealed partial class StorageEngine
         }
         catch (Exception refusal) when (refusal is DiskException or CorruptFileException)
         {
-            // As said.
+            // The reader that needs the file reports the error.
         }
     }
 
@@ -52,8 +52,9 @@ public sealed partial class StorageEngine
         bool wereOpen;
         using (Exclusive.Enter(_gate))
         {
-            // Who wants to read takes the state here first. That and this engine hold the tables: if nobody else does, nobody reads them. But an older view may hold an older set, which
-            // has files in common with this one, or with tables that are gone.
+            // A reader must acquire the state under this lock. If only the engine holds the state, and only those two
+            // hold the tables, no view reads this set. An older view may still hold an older set, however, which shares
+            // tables with this one or has obsolete tables that share its value files.
             if (!_state.IsHeldBy(1) || !_tables.IsHeldBy(2) || _heldBytes > 0 || !_tables.HoldsAlone) { return false; }
             wereOpen = _tables.Rest();
             IsResting = true;

@@ -1,18 +1,18 @@
 namespace Quorate.Storage.Engine;
 
-// Files that nobody reads are read all the same, a little at a time: what rots is found while other replicas are still whole.
+// The scrub verifies all files a little at a time, to find corruption while other replicas are still intact.
 public sealed partial class StorageEngine
 {
-    private readonly byte[] _scrubStart = []; // Before every key: also the file's own blocks are to be read.
-    private ulong _scrubFile; // Files are read in their order; those before this one have been.
-    private ulong _scrubEnd;  // Files that come while a pass runs are for the next one.
-    private byte[]? _scrubFrom; // Where in the file the next part begins; null: no pass is under way.
+    private readonly byte[] _scrubStart = []; // Before every key. It also verifies the file's metadata blocks.
+    private ulong _scrubFile; // The EngineFile.Order of the current file. Earlier files are done.
+    private ulong _scrubEnd;  // Files from this order on were created during the pass, and wait for the next.
+    private byte[]? _scrubFrom; // The position in the current file, or null outside a pass.
     private bool _isScrubbing;
 
-    /// <summary>Bytes of blocks that were read from the disk and found good by scrubs since the engine was opened.</summary>
+    /// <summary>Bytes that scrubs have verified since the engine was opened.</summary>
     public long ScrubbedBytes { get; private set; }
 
-    /// <summary>Begins to read all files anew. A pass that is under way begins at the first file again.</summary>
+    /// <summary>Starts a pass over all files, or restarts the current one.</summary>
     public void BeginScrub()
     {
         _scrubFile = 0;
@@ -20,9 +20,9 @@ public sealed partial class StorageEngine
         _scrubFrom = _scrubStart;
     }
 
-    /// <summary>The next part of the pass, to be run and completed like other jobs; how often is for the owner to say.</summary>
-    /// <param name="bytes">Bytes of blocks to read; a block more at the most, and of a file's own blocks as many as there are.</param>
-    /// <returns>Null if the last part is still out, or the pass has met all files.</returns>
+    /// <summary>Returns the next step of the pass, as an ordinary job. The owner sets the pace.</summary>
+    /// <param name="bytes">The bytes to verify. A step may exceed this by one block and the file's metadata.</param>
+    /// <returns>Null if the previous step is still running, or the pass has ended.</returns>
     public EngineJob? NextScrub(long bytes)
     {
         if (_isDisposed || _isScrubbing || _scrubFrom is null) { return null; }
@@ -35,7 +35,7 @@ public sealed partial class StorageEngine
             return null;
         }
 
-        // A file that was half read may be gone.
+        // A partly verified file may have been deleted.
         if (next.Order != _scrubFile) { _scrubFrom = _scrubStart; }
         _scrubFile = next.Order;
         _isScrubbing = true;
@@ -48,13 +48,13 @@ public sealed partial class StorageEngine
         ScrubbedBytes += job.Bytes;
         if (_scrubFile != job.File.Order || _scrubFrom is null) { return; } // Another pass has begun.
 
-        // A file that cannot be read was told of: the others are read all the same.
+        // The owner has seen the error of a failed step, so the pass continues with the next file.
         if (failed || job.Next is null) { (_scrubFile, _scrubFrom) = (_scrubFile + 1, _scrubStart); }
         else { _scrubFrom = job.Next; }
     }
 }
 
-/// <summary>Reads a part of a file from the disk, past the cache, and checks it. Writes nothing.</summary>
+/// <summary>Verifies a part of a file on disk, bypassing the cache.</summary>
 internal sealed class ScrubJob : EngineJob
 {
     private readonly byte[] _from;
@@ -73,7 +73,7 @@ internal sealed class ScrubJob : EngineJob
 
     public EngineFile File { get; }
 
-    // Bytes read and found good.
+    // The number of bytes verified.
     public long Bytes => _bytes;
 
     // Where the next part begins; null at the end of the file.

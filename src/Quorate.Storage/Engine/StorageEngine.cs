@@ -3,13 +3,13 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// One shard's log-structured merge tree. The Raft log is its write-ahead log: after a crash it stands at <see cref="Flushed"/>,
-/// and the owner applies the later entries again.
+/// One shard's log-structured merge tree. The Raft log is its write-ahead log: after a crash the engine opens at
+/// <see cref="Flushed"/>, and the owner applies the later entries again.
 /// </summary>
 /// <remarks>
-/// One owner thread calls everything but <see cref="OpenReadView"/>, which any thread may call; views and cursors may be used
-/// and disposed on any one thread. Writes become visible to views at <see cref="Publish"/>, together with the applied position,
-/// all or nothing; the manifest never contains half of a publish.
+/// One owner thread calls every member except <see cref="OpenReadView"/>, which any thread may call. Any thread may use
+/// and dispose a view or its cursors, one thread at a time. <see cref="Publish"/> makes writes and the applied position
+/// visible to views atomically, and the manifest never contains part of a publish.
 /// </remarks>
 public sealed partial class StorageEngine : IStoreWriter, IDisposable
 {
@@ -17,13 +17,13 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
 
     private readonly EngineContext _context;
     private readonly PointReaders _readers;
-    private readonly PointReader _reader; // What the owner reads is held from one publish to the next.
+    private readonly PointReader _reader; // Holds the results of the owner's reads until the next publish.
     private readonly DeadRunIndex _dead;
-    private readonly object _gate = new(); // Guards what OpenReadView takes, and the list of unused files.
+    private readonly object _gate = new(); // Guards what OpenReadView reads, and the list of unused files.
 
-    // Owned by the owner's thread; changed under the gate.
+    // Only the owner writes these fields, and it does so under _gate.
     private ReadState _state;
-    private ReadState? _publishedState; // What views get while unpublished writes go to files, which have no versions.
+    private ReadState? _publishedState; // What views get during a spill, because files cannot hide unpublished writes.
     private ulong _publishedSequence;
     private DeadRuns? _publishedDead;
     private bool _isDisposed;
@@ -53,13 +53,15 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>Last published position.</summary>
     public LogPosition Applied { get; private set; }
 
-    /// <summary>True while many blocks that are asked for are not in memory: then it is worth its time to <see cref="PrefetchFor"/> what will be read.</summary>
+    /// <summary>
+    /// True while the block cache misses often and reads wait for the disk, so that <see cref="PrefetchFor"/> pays.
+    /// </summary>
     public bool ReadsDisk => _readers.ReadsDisk;
 
     /// <summary>The number of calls of <see cref="PrefetchFor"/> since the engine was opened.</summary>
     public long Prefetches { get; private set; }
 
-    /// <summary>Gets each key that is written or deleted, on the owner's thread. Default: null.</summary>
+    /// <summary>Receives the key of each put and point deletion, on the owner's thread. Default: null.</summary>
     public RowWeigher? WriteWatcher { get; set; }
 
     /// <summary>The feature level that all members support. It decides which formats new files may have.</summary>
@@ -82,15 +84,16 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>True while a memtable is being flushed, or waits for its flush.</summary>
     public bool HasWaitingMemTables => _waiting.Count > 0;
 
-    /// <summary>Bytes of all live files; not those that only views and checkpoints still hold.</summary>
+    /// <summary>The size of all live files, without those that only views and checkpoints still hold.</summary>
     public long DiskBytes => _tables.DiskBytes;
 
     /// <summary>The part of <see cref="DiskBytes"/> that lies in value files, and that no table points to.</summary>
     public long DeadValueBytes => _tables.Values.Bytes - _tables.ValueBytes;
 
     /// <summary>
-    /// How far flushes and merges are behind, in thousandths: of the memtables that may wait besides the one being flushed, of
-    /// four times the runs of level 0 that start a merge, or of the debt that may be; the greatest. From 500 on writers should be slowed.
+    /// How far flushes and compactions are behind, in thousandths of the limit at which writes are refused. It is the
+    /// maximum over the waiting memtables, the runs of level 0, and the compaction debt. Writes should be throttled
+    /// from 500 on.
     /// </summary>
     public int Pressure => Math.Max(BacklogPressure, (int)(_tables.Level0Runs * 1000L / MaxLevel0Runs));
 
@@ -136,10 +139,12 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>A number that grows by one with each put and each deletion.</summary>
     public ulong Writes => _sequence;
 
-    /// <summary>True while writers should be refused: flushes or merges are far behind.</summary>
+    /// <summary>True while writes should be refused, because flushes or compactions are far behind.</summary>
     public bool IsOverloaded => Pressure >= 1000;
 
-    /// <summary>Bytes of files that are above the level where they should be, and of level 0 if it is due: merges will move as much, and more.</summary>
+    /// <summary>
+    /// The compaction debt: the bytes by which the levels exceed their targets, plus level 0 if its compaction is due.
+    /// </summary>
     public long DebtBytes { get; private set; }
 
     /// <inheritdoc/>
@@ -199,7 +204,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     public void DeleteRange(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         Invariant.Holds(upper.Length > 0, $"a range without an end");
-        if (lower.IsEmpty) { lower = [0]; } // The least key.
+        if (lower.IsEmpty) { lower = [0]; } // The smallest valid key.
         ReadOnlySpan<byte> from = _dead.Behind(lower); // An owner may trim a queue from its very first key each time.
         if (from.SequenceCompareTo(upper) >= 0) { return; }
         _records?.WrittenRange(from, upper, _sequence + 1);
@@ -218,7 +223,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     }
 
     /// <summary>Makes all writes since the last publish visible to new views, as of this position.</summary>
-    /// <param name="applied">Not before the last one.</param>
+    /// <param name="applied">The applied position, whose index must not decrease.</param>
     public void Publish(LogPosition applied)
     {
         Invariant.Holds(applied.Index >= Applied.Index, $"publish of {applied} after {Applied}");
@@ -279,7 +284,9 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>True if the next publish begins another memtable.</summary>
     public bool IsMemTableFull => ActiveBytes >= _context.Options.MemTableBytes;
 
-    /// <summary>The data as last published. Any thread. Must be disposed; until then it keeps its memory and files.</summary>
+    /// <summary>
+    /// Opens a view of the last publish, on any thread. The view pins its memtables and files until it is disposed.
+    /// </summary>
     /// <exception cref="ObjectDisposedException">The engine was disposed.</exception>
     public IReadView OpenReadView()
     {
@@ -294,10 +301,10 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         }
     }
 
-    /// <summary>Closes files and frees memory. What was not flushed is in the log.</summary>
+    /// <summary>Closes the files and frees the memory. Unflushed writes remain in the Raft log.</summary>
     /// <remarks>
-    /// Views, cursors and checkpoints that are still open stay usable until they are disposed. Jobs that are out may end; give
-    /// them back, so that they let go of what they hold. Nothing is written.
+    /// Open views, cursors and checkpoints stay usable until they are disposed. Running jobs may finish, and must still
+    /// be passed to <see cref="Complete"/> to release their inputs. This method writes nothing.
     /// </remarks>
     public void Dispose()
     {
@@ -310,7 +317,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
             _unused.Clear();
         }
 
-        _active.LinkStaged(); // A later question about sizes must not touch freed memory.
+        _active.LinkStaged(); // Later reads of the sizes must not touch freed memory.
         _reader.Release();
         ForgetRecords();
         KeepReadable();

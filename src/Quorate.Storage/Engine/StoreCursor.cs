@@ -2,7 +2,10 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>The cursor that a store's readers see: within bounds, without deleted keys. Holds its state until it is disposed.</summary>
+/// <summary>
+/// The cursor that readers of a store use. It stays within bounds, skips deleted keys, and holds its state until it is
+/// disposed.
+/// </summary>
 internal sealed class StoreCursor : ICursor
 {
     private readonly byte[] _lower;
@@ -109,8 +112,8 @@ internal sealed class StoreCursor : ICursor
         return _isValid;
     }
 
-    // Goes on to the next live row, and reports a long way. No row lives between two keys on which it has stood. The
-    // run begins at its first tombstone, so that a later cursor passes it in one step.
+    // Advances to the next live row, and reports a long run of deleted rows. No live row lies between two keys that it
+    // has visited. The run begins at its first tombstone, so that a later cursor skips it in one step.
     private void SkipRun(bool isForward, int skips)
     {
         _isValid = IsWithin(isForward);

@@ -4,31 +4,34 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>How a block lies in its file, and how it becomes what it was.</summary>
+/// <summary>Encodes and decodes the on-disk form of a block: compression and checksum.</summary>
 /// <remarks>
-/// Version 1: bytes | crc32c u32. Version 2: bytes | kind u8 | crc32c u32; of kind 1 the bytes are length varint | LZ4 block. The
-/// checksum covers the file's number, the offset and all before it; a handle's length counts the bytes alone.
+/// Version 1: bytes | crc32c u32. From version 2 on: bytes | kind u8 | crc32c u32. For kind 1 the bytes are length
+/// varint | LZ4 block. The checksum covers the file number, the offset, the bytes and the kind. A handle's length
+/// counts only the bytes.
 /// </remarks>
 internal static class StoredBlock
 {
     public const int ChecksumBytes = sizeof(uint);
     public const byte Raw = 0;
     public const byte Packed = 1;
-    public const long MostOfOneByte = 255; // That one byte of an LZ4 block can stand for.
+    public const long MostOfOneByte = 255; // The maximum compression ratio of LZ4.
 
-    private const int LeastSaved = 8; // A block that does not shrink by an eighth is not worth the time to unpack it.
+    private const int LeastSaved = 8; // Decompression is worth its time only if the block shrinks by an eighth.
     private const int MostLengthBytes = 5;
 
-    /// <summary>Bytes in the file, of a handle's length.</summary>
+    /// <summary>Returns the size on disk, including the trailer, for a handle's length.</summary>
     public static int BytesOf(uint version, int length) => checked(length + (version == TableFormat.PlainVersion ? 0 : 1) + ChecksumBytes);
 
-    /// <summary>Checks what was read from a file, and unpacks it.</summary>
-    /// <param name="block">What was read, <see cref="BytesOf"/> it; the caller's. If it was packed, another takes its place.</param>
+    /// <summary>Verifies a block that was read from a file, and decompresses it.</summary>
+    /// <param name="block">
+    /// The block with its trailer. The caller owns it, and a decompressed block replaces it.
+    /// </param>
     /// <param name="file">The file's number.</param>
-    /// <param name="handle">Where it was read.</param>
-    /// <param name="version">The file's.</param>
-    /// <param name="pool">Where another block comes from; null for none.</param>
-    /// <returns>What is wrong with it, of "the block ..."; null if nothing is.</returns>
+    /// <param name="handle">The block's location.</param>
+    /// <param name="version">The file's format version.</param>
+    /// <param name="pool">Provides the memory for decompression; null to allocate it.</param>
+    /// <returns>The defect, worded to follow "the block"; null if the block is valid.</returns>
     public static string? Open(ref Block block, ulong file, BlockHandle handle, uint version, BlockPool? pool)
     {
         ReadOnlySpan<byte> covered = block.Span[..^ChecksumBytes];
@@ -44,13 +47,13 @@ internal static class StoredBlock
         };
     }
 
-    /// <summary>Writes a block behind what a file has.</summary>
-    /// <param name="writer">The file's next bytes.</param>
-    /// <param name="file">Its number.</param>
-    /// <param name="offset">Where the block will be.</param>
+    /// <summary>Appends a block to a file's write buffer.</summary>
+    /// <param name="writer">The buffer.</param>
+    /// <param name="file">The file's number.</param>
+    /// <param name="offset">The block's offset in the file.</param>
     /// <param name="block">The block.</param>
-    /// <param name="version">The file's.</param>
-    /// <param name="packs">Packs it if that pays.</param>
+    /// <param name="version">The file's format version.</param>
+    /// <param name="packs">True to compress the block if that saves enough.</param>
     public static BlockHandle Write(ByteWriter writer, ulong file, long offset, ReadOnlySpan<byte> block, uint version, bool packs)
     {
         int start = writer.Length;
@@ -74,7 +77,7 @@ internal static class StoredBlock
         return packed > 0;
     }
 
-    // The length is only what the file says, so what the bytes can hold bounds it before memory is taken.
+    // The stored length is untrusted, so it is checked against the maximum ratio before memory is allocated.
     private static string? Unpack(ref Block block, BlockPool? pool)
     {
         var reader = new ByteReader(block.Span);
@@ -93,7 +96,7 @@ internal static class StoredBlock
         return null;
     }
 
-    // It covers where the block belongs, so that a block read from elsewhere is not taken for it.
+    // The checksum covers the block's location, which detects misdirected reads and writes.
     private static uint Checksum(ulong file, long offset, ReadOnlySpan<byte> bytes)
     {
         Span<byte> place = stackalloc byte[16];

@@ -3,15 +3,15 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>Estimates from samples which tables hold enough garbage for a purge. It writes nothing.</summary>
-/// <param name="context">The engine's.</param>
+/// <param name="context">The engine's context.</param>
 /// <param name="view">The sources to look at. The job disposes it.</param>
-/// <param name="part">Garbage counts from one such part of the bytes on.</param>
+/// <param name="part">The threshold: at least 1/part of the bytes must be garbage.</param>
 /// <param name="seed">Chooses the samples.</param>
 internal sealed class SurveyJob(EngineContext context, ReadView view, int part, ulong seed) : EngineJob
 {
-    private const int MaxSamples = 256; // Blocks of the whole store, at the first look.
+    private const int MaxSamples = 256; // Blocks of the whole store, in the first sample.
     private const int MinSamples = 32;
-    private const int TableSamples = 64; // Blocks of a table in which the first look found garbage.
+    private const int TableSamples = 64; // Blocks of a table in which the first sample found garbage.
     private const int MaxTableSamples = 1024; // The same, if the table points to many values.
     private const int MaxVictims = 32;
     private const int NodeBytes = 40; // What a memtable needs for a record beside its key and value.
@@ -24,7 +24,7 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int part, 
 
     public override bool IsMerge => true;
 
-    /// <summary>The numbers of the tables to purge. Those that need the least room come first.</summary>
+    /// <summary>The numbers of the tables to purge. Those that need the least space come first.</summary>
     public IEnumerable<ulong> Victims =>
         _victims.OrderBy(static victim => victim.LiveBytes).Select(static victim => victim.Number);
 
@@ -120,7 +120,7 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int part, 
         }
     }
 
-    // Returns the garbage of one block, scaled to the bytes of the table for which the block stands.
+    // Returns the garbage of one block, scaled to the bytes of the table that the block represents.
     private static (long Table, long Values) JudgeBlock(TableCursor cursor, GarbageJudge judge, long step)
     {
         (long stored, long all, long dead, long values) = (cursor.Block.StoredLength, 0, 0, 0);

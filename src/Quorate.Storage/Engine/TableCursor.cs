@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Walks a table file through its index, within the bounds that the manifest gives it; to check the disk, all of it. One object can be
-/// pointed at one file after another.
+/// Iterates over a table file through its index. It stays within the manifest's bounds for the file, except with
+/// <see cref="BlockUse.Check"/>. One cursor can be reused for several files.
 /// </summary>
 internal sealed class TableCursor(BlockUse use) : SourceCursor
 {
@@ -46,7 +46,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
 
     public TableFile Table => _table!;
 
-    // Where the value is, unless it is elsewhere.
+    // The current data block.
     public Block Block => _path[_depth].Block;
 
     private CursorValues Values => _values ??= new(fillsCache: use is BlockUse.Point or BlockUse.Scan);
@@ -142,7 +142,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
             ? place
             : throw new CorruptFileException(_table!.Path, BlockOffset, "a record points to no value");
 
-    // What lies outside of the bounds is not there.
+    // Invalidates the cursor if it has left the manifest's bounds.
     private void Clip()
     {
         if (_isCut && IsValid && !_table!.Info.MayHold(Key)) { _path[_depth].Clear(); }
@@ -158,7 +158,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
     {
         for (int level = 0; level < _depth; level++)
         {
-            // An index entry has the last key below it, so only the top can say that there is none.
+            // An index entry holds the last key of its child, so only a seek in the root can find nothing.
             _path[level].Seek(key);
             if (!_path[level].IsValid)
             {
@@ -174,7 +174,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         Require(_path[_depth].IsValid);
     }
 
-    // The data block where a key would be found, without reading it. False if all keys are before it.
+    // Finds the data block for a key without reading that block. Returns false if all keys are smaller.
     public bool TryLocate(ReadOnlySpan<byte> key, out BlockHandle block)
     {
         block = default;
@@ -189,7 +189,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         return true;
     }
 
-    // To the first record of the data block at an offset of the file, or of a block near it.
+    // Moves to the first record of the data block at or near a file offset.
     public void SeekBlock(long offset)
     {
         for (int level = 0; level < _depth; level++)
@@ -210,14 +210,14 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         Clip();
     }
 
-    // To the next record, but not into the next block.
+    // Moves to the next record of the current block.
     public void NextInBlock()
     {
         _path[_depth].Next();
         Clip();
     }
 
-    // To the first record of the next data block.
+    // Moves to the first record of the next data block.
     public void NextBlock()
     {
         for (int level = _depth - 1; level >= 0; level--)
@@ -266,7 +266,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         }
     }
 
-    // Points the cursor of a level at the block that the level above names.
+    // Loads the block that the parent level's current entry points to.
     private void Load(int level)
     {
         BlockHandle handle = HandleIn(level - 1);
@@ -285,7 +285,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         }
     }
 
-    // What the index entry names that the cursor of a level stands on.
+    // Returns the block handle in the current index entry of a level.
     private BlockHandle HandleIn(int level) =>
         BlockHandle.TryRead(_path[level].Value, _table!.Info.Length - TableFooter.Bytes, out BlockHandle handle)
             ? handle

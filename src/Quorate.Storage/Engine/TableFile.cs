@@ -3,26 +3,28 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>What a block is read for, which decides how long the cache keeps it.</summary>
+/// <summary>The purpose of a block read, which determines how it uses the cache.</summary>
 internal enum BlockUse
 {
-    /// <summary>For one key.</summary>
+    /// <summary>A point read.</summary>
     Point,
 
-    /// <summary>For a range.</summary>
+    /// <summary>A range scan.</summary>
     Scan,
 
-    /// <summary>By a job that will not come back: the cache does not take it.</summary>
+    /// <summary>A job's sequential read. It reads ahead and does not fill the cache.</summary>
     Pass,
 
-    /// <summary>By a job that reads here and there: as <see cref="Pass"/>, but it does not read ahead.</summary>
+    /// <summary>A job's random read. It does not read ahead or fill the cache.</summary>
     Sample,
 
-    /// <summary>To learn what is on the disk: the cache is not asked.</summary>
+    /// <summary>A verification, which always reads from disk.</summary>
     Check,
 }
 
-/// <summary>An open table file. Any thread reads it; every block is checked whenever it comes from the disk.</summary>
+/// <summary>
+/// An open table file, which any thread may read. Each block is verified whenever it is read from disk.
+/// </summary>
 internal sealed class TableFile : EngineFile
 {
     private readonly BlockCache _cache;
@@ -55,7 +57,7 @@ internal sealed class TableFile : EngineFile
         Values = [.. Properties.Values.Select(use => values.Open(use.File, use.Length))];
         ValueBytes = (long)((Int128)Properties.Values.Sum(static use => use.Bytes) * Bytes / info.Length);
         foreach (ValueFile held in Values) { held.UseCache(cache, hasReserve); }
-        foreach (ValueFile held in Values) { held.Acquire(); } // Last: now nothing can fail.
+        foreach (ValueFile held in Values) { held.Acquire(); } // Last, so that a failure leaks no reference.
     }
 
     public TableInfo Info { get; }
@@ -70,10 +72,10 @@ internal sealed class TableFile : EngineFile
 
     public TableProperties Properties { get; }
 
-    // True if the file has more than the manifest lets be seen: the rest belongs to another engine, which has it too.
+    // True if the manifest's bounds are narrower than the file's, because a split gave the rest to another engine.
     public bool IsCut { get; }
 
-    // Bytes of what can be seen, to the nearest block.
+    // The size of the visible part, to the nearest block.
     public long Bytes { get; }
 
     // Bytes of value files that it points to. For a cut table this is an estimate.
@@ -81,16 +83,16 @@ internal sealed class TableFile : EngineFile
 
     public bool HasLargeValues => Footer.Version >= TableFormat.HeadsVersion;
 
-    // Its size in the eyes of the picker. Large values count, or their pointers would shadow garbage for too long.
+    // The size that the compaction picker uses. Large values count, or their pointers would keep garbage for too long.
     public long LevelBytes => Bytes + (HasLargeValues ? ValueBytes : 0);
 
-    // Ranges deleted here: they hide what is older.
+    // The deleted ranges, which hide the records of older tables.
     public KeyRanges Ranges { get; }
 
-    // Files that have some of its values, as its properties name them.
+    // The value files that it points into, in the order of Properties.Values.
     public ImmutableArray<ValueFile> Values { get; }
 
-    // The top block of the index; like the filter it stays in memory while the file is open, beside the cache.
+    // The root block of the index. Like the filter, it stays in memory outside the cache while the file is open.
     public Block Root => _root ?? ReadAgain(ref _root, Footer.Index, "the index");
 
     public static TableFile Open(
@@ -118,7 +120,7 @@ internal sealed class TableFile : EngineFile
 
     public bool MayContain(ulong hash) => BloomFilter.MayContain((_filter ?? ReadAgain(ref _filter, Footer.Filter, "the filter")).Span, hash);
 
-    // A verified block, with a reference for the caller.
+    // Returns a verified block, with a reference for the caller.
     public Block ReadBlock(BlockHandle handle, BlockUse use)
     {
         if (use == BlockUse.Check) { return ReadFromDisk(handle, "the block"); }
@@ -134,7 +136,7 @@ internal sealed class TableFile : EngineFile
         return block;
     }
 
-    // A verified block for a merge, which will want those behind it too. The cache is not asked: most of them are not there.
+    // Returns a verified block for a sequential reader. It bypasses the cache, which would mostly miss.
     public Block ReadOn(BlockHandle handle, ReadAhead ahead)
     {
         if (ahead.TryRead(File, handle.Offset, StoredBlock.BytesOf(Footer.Version, handle.Length), out ReadOnlySpan<byte> stored))
@@ -146,10 +148,10 @@ internal sealed class TableFile : EngineFile
             block.Release();
         }
 
-        return ReadFromDisk(handle, "the block"); // Says what is wrong with it, unless it was only on its way.
+        return ReadFromDisk(handle, "the block"); // Reports the defect, unless it was transient.
     }
 
-    // The file that has a value of this table.
+    // Returns the value file that a pointer of this table refers to.
     public ValueFile FileOf(ValuePlace place) => Values[IndexOf(place)];
 
     public int IndexOf(ValuePlace place)
@@ -170,17 +172,17 @@ internal sealed class TableFile : EngineFile
 
     public bool IsCached(BlockHandle handle) => _cache.Contains(_cacheFile, handle.Offset);
 
-    // Lets the disk begin with a block that will be asked for.
+    // Starts the disk read of a block that a reader will need.
     public void Prefetch(BlockHandle handle) =>
         File.Prefetch(handle.Offset, StoredBlock.BytesOf(Footer.Version, handle.Length));
 
-    // The same, but never from the cache: what is on the disk now.
+    // As ReadBlock, but it bypasses the block cache.
     public Block ReadFromDisk(BlockHandle handle, string what)
     {
         return Read(handle, what, _cache.PoolFor(_cacheFile, handle.Offset));
     }
 
-    // Reads what is in memory anyway once more from the disk: footer, properties, filter, top of the index. Gives their bytes.
+    // Verifies the footer, properties, filter and index root on disk, and returns their size.
     private long CheckOwnBlocks()
     {
         if (File.Length != Info.Length) { throw new CorruptFileException(Path, File.Length, $"it has {File.Length} bytes, the manifest says {Info.Length}"); }
@@ -196,7 +198,7 @@ internal sealed class TableFile : EngineFile
         return TableFooter.Bytes + Footer.Properties.Length + (long)Footer.Filter.Length + Footer.Index.Length;
     }
 
-    // The place is a key; its own blocks are read with the first.
+    // The position is a key. The first step also verifies the metadata blocks.
     public override byte[]? Check(byte[] from, long most, ref long bytes)
     {
         if (from.Length == 0) { bytes += CheckOwnBlocks(); }
@@ -235,10 +237,11 @@ internal sealed class TableFile : EngineFile
         foreach (ValueFile file in Values) { file.Release(); }
     }
 
-    // Of the block that the records from a key on begin in; by the index alone.
+    // Returns the offset of the data block that a seek for the key would reach. It reads only the index.
     public long OffsetOf(ReadOnlySpan<byte> key, TableCursor cursor) => cursor.On(this).TryLocate(key, out BlockHandle block) ? block.Offset : Footer.Index.Offset;
 
-    // Of the about equal parts into which the top of the index cuts the file: how many there are, and how many end with a key that passes a test.
+    // The index root divides the file into parts of about equal size. Returns their number, and how many end with a key
+    // that passes the test.
     public (int All, int Passing) CountParts(KeyTest test)
     {
         var index = new BlockCursor();
@@ -249,7 +252,7 @@ internal sealed class TableFile : EngineFile
             (int all, int passing) = (0, 0);
             for (index.SeekFirst(); index.IsValid; index.Next())
             {
-                if (!Info.MayHold(index.Key)) { continue; } // Another engine's.
+                if (!Info.MayHold(index.Key)) { continue; } // The part belongs to another engine.
                 all++;
                 if (test(index.Key)) { passing++; }
             }
@@ -277,20 +280,20 @@ internal sealed class TableFile : EngineFile
         return properties ?? throw new CorruptFileException(Path, Footer.Properties.Offset, "the properties are malformed");
     }
 
-    // After a rest.
+    // Reloads a block that Rest has dropped.
     private Block ReadAgain(ref Block? block, BlockHandle handle, string what)
     {
         using (Exclusive.Enter(Gate)) { return block ??= Read(handle, what, pool: null); }
     }
 
-    // Right to where it will stay.
+    // Reads directly into the block's final memory.
     private Block Read(BlockHandle handle, string what, BlockPool? pool)
     {
         try { return ReadOnce(handle, what, pool); }
         catch (CorruptFileException)
         {
-            // A replica is given up for a damaged block. So it is read a second time, from the disk: a bit may have turned on its way, or in
-            // the system's cache.
+            // A damaged block costs the whole replica, so read it again from disk first. A bit may have flipped in
+            // transit or in the page cache.
             File.ForgetCached(handle.Offset, StoredBlock.BytesOf(Footer.Version, handle.Length));
             return ReadOnce(handle, what, pool);
         }

@@ -4,17 +4,19 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>What the manifest says of a table file.</summary>
-/// <param name="Number">Its name, and part of every checksum in it. Never used twice by an engine.</param>
-/// <param name="Length">Bytes.</param>
-/// <param name="Records">Records, deleted keys included.</param>
-/// <param name="Smallest">No key of it, and no range deleted in it, begins before this. What does is not to be seen.</param>
-/// <param name="End">The same for what is not before this key.</param>
+/// <summary>The manifest's entry for a table file.</summary>
+/// <param name="Number">
+/// The file number, which is its name and part of each checksum. An engine never reuses one.
+/// </param>
+/// <param name="Length">The file size in bytes.</param>
+/// <param name="Records">The number of records, including tombstones.</param>
+/// <param name="Smallest">The inclusive lower bound of its visible keys and deleted ranges.</param>
+/// <param name="End">The exclusive upper bound of its visible keys and deleted ranges.</param>
 internal sealed record TableInfo(ulong Number, long Length, ulong Records, byte[] Smallest, byte[] End)
 {
     public string Name => TableFormat.NameOf(Number);
 
-    // What of the file is between two keys, an empty upper bound being none; null if nothing is.
+    // Narrows the bounds, or returns null if nothing remains. An empty upper bound means no bound.
     public TableInfo? Within(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         byte[] smallest = lower.SequenceCompareTo(Smallest) > 0 ? lower.ToArray() : Smallest;
@@ -30,7 +32,7 @@ internal sealed record TableInfo(ulong Number, long Length, ulong Records, byte[
     public bool MayHold(ReadOnlySpan<byte> key) => Smallest.AsSpan().SequenceCompareTo(key) <= 0 && key.SequenceCompareTo(End) < 0;
 }
 
-/// <summary>Where a block is. Its checksum follows it and is not counted.</summary>
+/// <summary>The location of a block. The length excludes the trailer.</summary>
 internal readonly record struct BlockHandle(long Offset, int Length)
 {
     public void Write(ByteWriter writer)
@@ -39,7 +41,7 @@ internal readonly record struct BlockHandle(long Offset, int Length)
         writer.VarUInt((ulong)Length);
     }
 
-    // False if the bytes are no handle of a block that ends before the limit.
+    // Returns false unless the bytes are the handle of a block that ends within the limit.
     public static bool TryRead(ReadOnlySpan<byte> bytes, long limit, out BlockHandle handle)
     {
         var reader = new ByteReader(bytes);
@@ -55,7 +57,7 @@ internal readonly record struct BlockHandle(long Offset, int Length)
         && offset <= (ulong)limit && length + StoredBlock.ChecksumBytes <= (ulong)limit - offset;
 }
 
-/// <summary>The end of a table file: where everything else is.</summary>
+/// <summary>The end of a table file, which locates the filter, the properties and the index.</summary>
 internal readonly record struct TableFooter(BlockHandle Filter, BlockHandle Properties, BlockHandle Index, int IndexDepth, uint Version)
 {
     public const int Bytes = 64;
@@ -76,7 +78,7 @@ internal readonly record struct TableFooter(BlockHandle Filter, BlockHandle Prop
         writer.U64(TableFormat.Magic);
     }
 
-    // Null and the footer, or what is wrong with it.
+    // Returns a description of the footer's defect, or null if it is valid.
     public static string? TryRead(ReadOnlySpan<byte> bytes, ulong number, long fileLength, out TableFooter footer)
     {
         footer = default;
@@ -121,27 +123,27 @@ internal readonly record struct TableFooter(BlockHandle Filter, BlockHandle Prop
     }
 }
 
-/// <summary>What a table file says about itself.</summary>
-/// <param name="Records">Records, deleted keys included.</param>
-/// <param name="Tombstones">Deleted keys.</param>
+/// <summary>The statistics and bounds that a table file stores about itself.</summary>
+/// <param name="Records">The number of records, including tombstones.</param>
+/// <param name="Tombstones">The number of tombstones.</param>
 /// <param name="DataBlocks">Blocks that hold records.</param>
 /// <param name="KeyBytes">Bytes of all keys, uncompressed.</param>
-/// <param name="ValueBytes">Bytes of all values, wherever they are.</param>
+/// <param name="ValueBytes">Bytes of all values, including those in value files.</param>
 /// <param name="Smallest">First key.</param>
 /// <param name="Largest">Last key.</param>
 /// <param name="Ranges">
-/// Ranges of keys that were deleted. They hide what is in older files, and nothing in this one: a record of this one is newer.
+/// The deleted ranges. They hide only the records of older files, never those of this file.
 /// </param>
 internal sealed record TableProperties(
     ulong Records, ulong Tombstones, ulong DataBlocks, ulong KeyBytes, ulong ValueBytes, byte[] Smallest, byte[] Largest, KeyRanges Ranges)
 {
-    // The latest time at which one of the keys was written; the greatest number if that is not known.
+    // The latest EngineKeys.WrittenAt of its keys, or ulong.MaxValue if that is unknown.
     public ulong Newest { get; init; } = ulong.MaxValue;
 
-    // Files that have some of the values, in the order of their numbers.
+    // The value files that it points into, sorted by number.
     public ValueUse[] Values { get; init; } = [];
 
-    // Where the file begins, deleted ranges included, and the first key behind it.
+    // Returns the inclusive lower and the exclusive upper bound of the keys and deleted ranges.
     public (byte[] Smallest, byte[] End) Bounds()
     {
         byte[] end = [.. Largest, 0];
@@ -184,12 +186,12 @@ internal sealed record TableProperties(
 internal static class TableFormat
 {
     public const ulong Magic = 0x315453534D4C5251; // "QRLMSST1"
-    public const uint PlainVersion = 1;  // All blocks are as they are.
-    public const uint MarkedVersion = 2; // Each says whether it is compressed.
-    public const uint RangesVersion = 3; // The same, and ranges of keys were deleted.
-    public const uint TimesVersion = 4;  // The same, with or without ranges, and keys tell when they were written.
-    public const uint ValuesVersion = 5; // The same, with or without times, and some values are in files of their own.
-    public const uint HeadsVersion = 6;  // The same, and some pointers have a head.
+    public const uint PlainVersion = 1;  // No block is compressed.
+    public const uint MarkedVersion = 2; // Each block has a byte that says whether it is compressed.
+    public const uint RangesVersion = 3; // Adds deleted ranges.
+    public const uint TimesVersion = 4;  // Adds the time of the latest key.
+    public const uint ValuesVersion = 5; // Adds pointers into value files.
+    public const uint HeadsVersion = 6;  // Adds pointers with a head.
     public const int MaxIndexDepth = 32; // A level has at most half as many blocks as the one below.
     public const string Extension = ".sst";
 

@@ -5,9 +5,9 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Something in a file that is not as it was written.</summary>
-/// <param name="Offset">Where in the file.</param>
-/// <param name="Defect">What is wrong there.</param>
+/// <summary>A defect in a file.</summary>
+/// <param name="Offset">The offset of the defect.</param>
+/// <param name="Defect">Its description.</param>
 public sealed record FileDamage(long Offset, string Defect);
 
 /// <summary>A block of a table file.</summary>
@@ -20,62 +20,62 @@ public sealed record InspectedBlock(long Offset, int Length, string Kind, int Re
 
 /// <summary>A record of a table file.</summary>
 /// <param name="Key">The key.</param>
-/// <param name="Value">Its value; null if the key was deleted, or if the value is elsewhere.</param>
-/// <param name="Elsewhere">Where its value is, if it is in a value file.</param>
+/// <param name="Value">The value; null for a tombstone or a value in a value file.</param>
+/// <param name="Elsewhere">The pointer to the value, if it is in a value file.</param>
 public sealed record InspectedRecord(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? Value, InspectedPlace? Elsewhere = null);
 
-/// <summary>Where a value is that does not stand in its table.</summary>
+/// <summary>A pointer to a value in a value file.</summary>
 /// <param name="File">Name of the value file.</param>
-/// <param name="Offset">Where in it.</param>
+/// <param name="Offset">The offset in that file.</param>
 /// <param name="Length">Bytes of the value.</param>
 public sealed record InspectedPlace(string File, long Offset, int Length);
 
 /// <summary>A value file that a table points into.</summary>
-/// <param name="Name">In the engine's directory.</param>
-/// <param name="Length">Bytes.</param>
+/// <param name="Name">The file name, relative to the engine's directory.</param>
+/// <param name="Length">The file size in bytes.</param>
 /// <param name="Values">Values that the table points to.</param>
 /// <param name="Bytes">Bytes that they take there.</param>
 public sealed record InspectedUse(string Name, long Length, long Values, long Bytes);
 
-/// <summary>Keys that were deleted together.</summary>
-/// <param name="Lower">The first of them, or before it.</param>
-/// <param name="Upper">The first key that is none of them, or before it.</param>
+/// <summary>A deleted range.</summary>
+/// <param name="Lower">The inclusive lower bound.</param>
+/// <param name="Upper">The exclusive upper bound.</param>
 public sealed record InspectedRange(ReadOnlyMemory<byte> Lower, ReadOnlyMemory<byte> Upper);
 
-/// <summary>What is in a table file.</summary>
+/// <summary>The contents of a table file.</summary>
 /// <param name="Path">The file.</param>
-/// <param name="Length">Bytes.</param>
-/// <param name="Number">The number it was written under; 0 if the footer is damaged.</param>
+/// <param name="Length">The file size in bytes.</param>
+/// <param name="Number">The file number, from its name or else its footer; 0 if the footer cannot be read.</param>
 /// <param name="Records">Records, as the file's properties say; 0 if they are damaged.</param>
 /// <param name="Tombstones">Deleted keys among them.</param>
 /// <param name="KeyBytes">Bytes of all keys.</param>
-/// <param name="ValueBytes">Bytes of all values, wherever they are.</param>
+/// <param name="ValueBytes">Bytes of all values, including those in value files.</param>
 /// <param name="Smallest">First key.</param>
 /// <param name="Largest">Last key.</param>
-/// <param name="Deleted">Ranges of keys that were deleted: they hide what is in older files.</param>
-/// <param name="Elsewhere">Files that have some of the values.</param>
-/// <param name="Blocks">All blocks that could be reached, in the order they were met.</param>
-/// <param name="Damage">Empty if every byte is as it was written.</param>
+/// <param name="Deleted">The deleted ranges, which hide the records of older files.</param>
+/// <param name="Elsewhere">The value files that it points into.</param>
+/// <param name="Blocks">All readable blocks. An index block follows its children.</param>
+/// <param name="Damage">The defects. It is empty if the file is intact.</param>
 public sealed record TableReport(
     string Path, long Length, ulong Number, ulong Records, ulong Tombstones, ulong KeyBytes, ulong ValueBytes,
     ReadOnlyMemory<byte> Smallest, ReadOnlyMemory<byte> Largest, ImmutableArray<InspectedRange> Deleted, ImmutableArray<InspectedUse> Elsewhere,
     ImmutableArray<InspectedBlock> Blocks, ImmutableArray<FileDamage> Damage);
 
-/// <summary>Reads a table file for people, without its engine: what is damaged is told, and the rest is read all the same.</summary>
+/// <summary>Reads a table file for display, without opening its engine. It reports damage and continues.</summary>
 public static class TableInspector
 {
     /// <summary>Reads a whole file, one block at a time.</summary>
-    /// <param name="files">Where.</param>
+    /// <param name="files">The file system.</param>
     /// <param name="path">The file. If its name is a number, that must be the number inside.</param>
     /// <param name="onRecord">Called for each readable record in order; null if only the report matters.</param>
-    /// <exception cref="DiskException">The disk refused. Damage of the file is no exception but an item of the report.</exception>
+    /// <exception cref="DiskException">An I/O operation failed. Damage is reported in the result instead.</exception>
     public static TableReport Inspect(IFileSystem files, string path, Action<InspectedRecord>? onRecord = null)
     {
         using IFile file = files.Open(path, OpenMode.Read);
         return new Walk(file, onRecord).Report();
     }
 
-    // As the name says it; null if it is none that the engine gives.
+    // Returns the number in a file name, or null if it is not the name of a table or value file.
     internal static ulong? NumberOf(string path)
     {
         string name = path[(path.LastIndexOf('/') + 1)..];
@@ -129,7 +129,7 @@ public static class TableInspector
                 return null;
             }
 
-            // Which file it is, the footer itself says here; with its engine, the manifest does.
+            // No manifest is available here, so the number comes from the file name, or else from the footer itself.
             ulong inside = BinaryPrimitives.ReadUInt64LittleEndian(end.AsSpan(40));
             _number = NumberOf(file.Path) ?? inside;
             string? defect = TableFooter.TryRead(end, _number, _length, out TableFooter footer);
@@ -188,7 +188,7 @@ public static class TableInspector
             if (_properties is null) { Tell(handle.Offset, "the properties are malformed"); }
         }
 
-        // A verified block; null if it is damaged. An index block reports itself when its entries are counted.
+        // Returns a verified block, or null if it is damaged. Index lists the index and data blocks, with their counts.
         private Block? Read(BlockHandle handle, string kind, int depth)
         {
             int bytes = StoredBlock.BytesOf(_version, handle.Length);
@@ -206,7 +206,7 @@ public static class TableInspector
             return block;
         }
 
-        // Returns why the bytes cannot be had, or null.
+        // Returns why the bytes cannot be read, or null on success.
         private string? Fill(long offset, Span<byte> bytes)
         {
             try { return file.Read(offset, bytes) == bytes.Length ? null : "is cut short"; }

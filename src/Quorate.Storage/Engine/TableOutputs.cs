@@ -9,10 +9,11 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 internal sealed class TableOutputs(EngineContext context, int level, ulong firstNumber, int reserved) : IDisposable
 {
-    private readonly ValueFiles _values = new(context.Files, context.Directory); // All that its tables point into.
+    // The value files that the outputs may point into.
+    private readonly ValueFiles _values = new(context.Files, context.Directory);
     private TableWriter? _writer;
     private ValueWriter? _valueWriter;
-    private byte[] _from = []; // Where the file being written takes over from the one before.
+    private byte[] _from = []; // The lower bound of the current output.
     private int _passed; // How many of the skipped files lie before that key.
     private long _streak; // Records in the file being written since the compaction last returned to the lower level.
     private bool _isLower; // The current record comes from the lower level.
@@ -26,23 +27,23 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     // After a streak of this many records, a file ends before the next record of the lower level.
     public long MaxStreak { get; init; } = long.MaxValue;
 
-    // To be written too: to the files that have the keys around them.
+    // The deleted ranges to write. Each output gets the part within its bounds.
     public KeyRanges Ranges { get; set; } = KeyRanges.None;
 
-    // What the files may be called, complete or not: to be deleted if the job fails.
+    // How many file numbers are in use. If the job fails, the files with those numbers are deleted.
     public int Begun { get; private set; }
 
     public List<TableFile> Tables { get; } = [];
 
     public ulong FirstNumber => firstNumber;
 
-    // Of all files.
+    // The total size of the finished files.
     public long Bytes { get; private set; }
 
-    // The last number that no skipped file needs takes all the rest, however much it is.
+    // Without a spare number, the current output grows beyond its target size.
     private bool HasSpareNumber => Begun + Skipped.Length - _passed < reserved;
 
-    // Places of its values may be added.
+    // Registers an existing value file that added records may point into.
     public void Know(ValueFile file) => _values.Add(file);
 
     // Called for each record that a compaction reads. A streak is old rows followed by new ones, as at a queue's tail.
@@ -52,7 +53,7 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
         _isLower = isLower;
     }
 
-    // Writes the record on which a cursor stands, or a tombstone in its place.
+    // Writes the cursor's current record, or a tombstone in its place.
     public void Add(SourceCursor record, bool isDeleted, long endAtBytes = long.MaxValue)
     {
         ReadOnlySpan<byte> key = record.Key;
@@ -91,7 +92,7 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
         else { table.Add(key, value, isTombstone: false); }
     }
 
-    // Value files stay short, because a full disk needs room for the live values of one.
+    // Value files stay small, because emptying one on a full disk needs space for its live values.
     private ValueWriter OpenValues()
     {
         if (_valueWriter?.Bytes >= context.Options.FileBytes && HasSpareNumber)
@@ -148,7 +149,8 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
         Tables.Clear();
     }
 
-    // Records of one filter prefix stay together, within reason: then filters of the machine may drop them sooner.
+    // Keeps the records of a filter prefix in one file, up to four times the limit, so that the compaction filter can
+    // drop them sooner.
     private bool MayEndBefore(ReadOnlySpan<byte> key, long endAtBytes) =>
         _writer!.Size / 4 >= endAtBytes
         || (_isLower && _streak / 4 >= MaxStreak)

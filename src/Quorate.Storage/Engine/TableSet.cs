@@ -4,8 +4,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// The table files that together are the flushed state. Level 0: the newest file first, ranges overlap. Below: sorted, without
-/// overlap; of a key, whatever is in a higher level is newer. Immutable; keeps its files on disk while anybody holds it.
+/// An immutable set of tables (LevelDB's Version), which keeps its files on disk while it is referenced. The files of
+/// level 0 may overlap, and are ordered newest first. Those of each lower level are sorted and disjoint. Of two records
+/// of a key, the one in the higher level is newer.
 /// </summary>
 internal sealed class TableSet : Shared
 {
@@ -14,7 +15,7 @@ internal sealed class TableSet : Shared
 
     private readonly long[] _bytes = new long[LevelCount];
     private readonly long[] _weights = new long[LevelCount];
-    private readonly long _bottomRecordBytes; // Of one, on average.
+    private readonly long _bottomRecordBytes; // The average size of a record in the bottom level.
 
     // Takes a reference on every table, which holds its value files.
     public TableSet(ImmutableArray<ImmutableArray<TableFile>> levels, LiveValues? values = null)
@@ -47,37 +48,37 @@ internal sealed class TableSet : Shared
 
     public ImmutableArray<ImmutableArray<TableFile>> Levels { get; }
 
-    // What readers ask one after another: the runs of level 0, then the levels that have files. Each is sorted and without overlap,
-    // and newer than those behind it.
+    // The sorted runs in the order in which readers search them, newest first: the runs of level 0, then the non-empty
+    // levels. The files of a run are sorted and disjoint.
     public ImmutableArray<ImmutableArray<TableFile>> Runs { get; }
 
-    // The latest time at which a key of the run, or of one behind it, was written.
+    // By run: the latest write time of a key in that run or an older one.
     public ImmutableArray<ulong> NewestFrom { get; }
 
-    // What was deleted by ranges in each run: it hides what the runs behind it have there.
+    // By run: its deleted ranges, which hide the records of older runs.
     public ImmutableArray<KeyRanges> Ranges { get; }
 
-    // One range that has them all: most reads are elsewhere, and ask no further.
+    // One range that covers all deleted ranges, so that most reads need no search.
     public KeyRanges RangeHull { get; }
 
     public LiveValues Values { get; }
 
-    // Of value files, what newer deleted ranges hide; 0 until it was looked for.
+    // The bytes in value files that newer deleted ranges hide. FindHiddenParts sets it.
     public long HiddenValueBytes { get; private set; }
 
-    // True if it is worth a merge to have it gone: that writes a quarter of it at most, since tables are all that it rewrites.
+    // True if those bytes are worth a compaction. It rewrites only tables, so it writes at most a quarter as much.
     public bool HidesValues => HiddenValueBytes > Math.Max(Values.Bytes / 8, 4 * Bytes);
 
-    // Neighbours at the bottom of which such ranges hide most; none until it was looked for.
+    // Adjacent bottom files that newer deleted ranges mostly hide. FindHiddenParts sets it.
     public ImmutableArray<TableFile> MostlyHidden { get; private set; } = [];
 
-    // Files that a compaction of level 0 may skip; none until they were looked for.
+    // The files that a compaction of level 0 may skip. FindHiddenParts sets it.
     public ImmutableArray<TableFile> Untouched { get; private set; } = [];
 
-    // Files of which nothing can be seen: newer ranges cover them whole.
+    // The files that newer deleted ranges cover entirely.
     public ImmutableArray<TableFile> Hidden { get; }
 
-    // Sub-levels of level 0: of so many files of it a key may have to be looked for.
+    // The number of runs (Pebble's sublevels) in level 0. A point read consults at most one file of each.
     public int Level0Runs { get; }
 
     public long Bytes { get; }
@@ -94,13 +95,13 @@ internal sealed class TableSet : Shared
     // True if no other set, and no job, has any of its tables.
     public bool HoldsAlone => Levels.All(static level => level.All(static table => table.IsHeldBy(1)));
 
-    // Opens what rests.
+    // Reopens the files that Rest has closed.
     public void Wake()
     {
         foreach (EngineFile file in Levels.SelectMany(static level => level).Concat<EngineFile>(Values.Files)) { file.Wake(); }
     }
 
-    // As EngineFile.Rest.
+    // See EngineFile.Rest.
     public bool Rest()
     {
         bool wereOpen = Values.Rest();
@@ -115,18 +116,19 @@ internal sealed class TableSet : Shared
     // True if no level below has files.
     public bool IsLowest(int level) => Levels.Skip(level + 1).All(static below => below.IsEmpty);
 
-    // As TableFile.LevelBytes counts them.
+    // The sum of TableFile.LevelBytes.
     public long BytesOf(int level) => _bytes[level];
 
-    // Its bytes, and if most of it are deleted keys also what those will free below, about: by its size alone such a file would wait for long.
+    // The compensated size: if most records are tombstones, it adds an estimate of the space that they will free. By
+    // its own size, such a file would wait too long for a compaction.
     public long WeightOf(TableFile table) =>
         table.LevelBytes
         + (Math.Max(0, (2 * (long)table.Properties.Tombstones) - (long)table.Info.Records) * _bottomRecordBytes);
 
-    // Of all files of a level between the first and the last.
+    // The sum over a level. It is 0 for level 0 and the bottom.
     public long WeightOf(int level) => _weights[level];
 
-    // The first file of a sorted level that does not end before the key.
+    // Returns the index of the first file in a sorted level that ends after the key.
     public static int FirstNotBefore(ImmutableArray<TableFile> level, ReadOnlySpan<byte> key)
     {
         int low = 0;
@@ -141,7 +143,7 @@ internal sealed class TableSet : Shared
         return low;
     }
 
-    // Before others see the set. Reads files.
+    // Reads files, and must run before the set is shared.
     public void FindHiddenParts(EngineOptions options)
     {
         HiddenValueBytes = HiddenValues.Estimate(this);
@@ -149,7 +151,7 @@ internal sealed class TableSet : Shared
         Untouched = UntouchedFiles.Find(this, options);
     }
 
-    // The set after files went and came. The new one is the caller's; files that went are not told so here.
+    // Returns a new set, which the caller owns. It does not mark the removed files as obsolete.
     public TableSet With(IReadOnlyCollection<TableFile> removed, IReadOnlyCollection<(int Level, TableFile Table)> added)
     {
         var levels = new List<TableFile>[LevelCount];
@@ -164,7 +166,7 @@ internal sealed class TableSet : Shared
         return new TableSet([[.. levels[0]], .. levels.Skip(1).Select(Sorted)], values);
     }
 
-    // Each file lies on the highest run of those that it overlaps and that are older; so what is newer is in a higher run. The highest first.
+    // Places each file one run above the highest older file that it overlaps. Returns the newest run first.
     private static ImmutableArray<ImmutableArray<TableFile>> RunsOf(ImmutableArray<TableFile> newestFirst)
     {
         var runs = new List<List<TableFile>>();
@@ -180,7 +182,7 @@ internal sealed class TableSet : Shared
         return [.. runs.Select(Sorted)];
     }
 
-    // Of files in order, without overlap.
+    // The files must be sorted and disjoint.
     public static KeyRanges RangesOf(ImmutableArray<TableFile> files) => KeyRanges.Join(files.Select(static file => file.Ranges));
 
     private ImmutableArray<TableFile> FindHidden()
@@ -211,15 +213,15 @@ internal sealed class TableSet : Shared
     }
 }
 
-/// <summary>Walks a sorted level, or a run of its files, as one.</summary>
+/// <summary>Iterates over the files of a sorted run as one source.</summary>
 /// <param name="tables">The files.</param>
-/// <param name="use">What blocks are read for.</param>
-/// <param name="deleted">Ranges that hide what older sources have.</param>
+/// <param name="use">The purpose of its block reads.</param>
+/// <param name="deleted">The run's deleted ranges, which hide the records of older sources.</param>
 internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRanges deleted) : SourceCursor
 {
     private readonly TableCursor _cursor = new(use);
     private int _at = -1;
-    private int _near; // Of the ranges, where the last key was looked for.
+    private int _near; // The search hint for the deleted ranges.
 
     public override bool IsValid => _at >= 0 && _cursor.IsValid;
 
@@ -295,7 +297,7 @@ internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRa
     /// <inheritdoc cref="TableCursor.TakeDamagedEnd"/>
     protected byte[]? TakeDamagedEnd() => _cursor.TakeDamagedEnd();
 
-    // A file may end, or begin, with a deleted range; of one that was cut perhaps nothing is left to be seen.
+    // A file may have no record on this side of the key, because of a deleted range at its edge or a split.
     private void PassEmptyForward()
     {
         while (_at >= 0 && !_cursor.IsValid && To(_at + 1)) { _cursor.SeekFirst(); }

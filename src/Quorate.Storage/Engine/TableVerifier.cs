@@ -2,10 +2,10 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Reads a table file whole, also what its manifest hides, and checks everything that can be checked: every byte of it is covered.</summary>
+/// <summary>Verifies every byte of a table file, including the part outside the manifest's bounds.</summary>
 internal static class TableVerifier
 {
-    /// <exception cref="CorruptFileException">Something is wrong.</exception>
+    /// <exception cref="CorruptFileException">The file is damaged.</exception>
     public static void Verify(TableFile table)
     {
         var cursor = new TableCursor(BlockUse.Check);

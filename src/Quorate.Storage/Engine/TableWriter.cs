@@ -3,7 +3,9 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Writes a table file: keys in ascending order, each once. The file counts only after <see cref="Finish"/>.</summary>
+/// <summary>
+/// Writes a table file from strictly ascending keys. The file is valid only after <see cref="Finish"/>.
+/// </summary>
 internal sealed class TableWriter : IDisposable
 {
     private const int WriteBytes = 256 * 1024; // Bytes handed to the file system at a time.
@@ -35,7 +37,7 @@ internal sealed class TableWriter : IDisposable
     private ulong _newest;
     private long _largeBytes;
 
-    // It may have more than records: deleted ranges, or values that are elsewhere.
+    // mayHaveMore must be true if the table may get deleted ranges or value pointers, which version 1 cannot hold.
     public TableWriter(IFileSystem files, string directory, ulong number, EngineOptions options, EngineKeys keys, int level, bool mayHaveMore = false)
     {
         _number = number;
@@ -100,7 +102,7 @@ internal sealed class TableWriter : IDisposable
     // Writes the rest and syncs the file; its name is durable only after a sync of the directory.
     public TableInfo Finish(KeyRanges ranges, ValueFiles values)
     {
-        // A file has at least one record: readers need not ask. Deleting the first key once more changes nothing.
+        // Readers rely on every table having a record. A tombstone for the first key of a deleted range is harmless.
         if (_records == 0 && !ranges.IsEmpty) { Add(ranges[0].Lower, default, isTombstone: true); }
         Invariant.Holds(_records > 0, $"table {_number} is empty");
         Invariant.Holds((ranges.IsEmpty && _elsewhere.Count == 0) || _version != TableFormat.PlainVersion, $"table {_number} was begun for records alone");
@@ -158,7 +160,7 @@ internal sealed class TableWriter : IDisposable
         handle.Write(_handle);
         _index[level].Add(lastKey, _handle.Written, isTombstone: false);
 
-        // At least two to a block, or the index would have no top.
+        // An index block needs at least two entries, or the levels would never converge to a root.
         if (_index[level].Bytes >= _options.BlockBytes && _index[level].Count >= 2) { EndIndexBlock(level); }
     }
 
@@ -171,7 +173,7 @@ internal sealed class TableWriter : IDisposable
         AddToIndex(level + 1, lastKey, handle);
     }
 
-    // Only data is compressed: of the rest there is little, and it is read all the time.
+    // Only data blocks are compressed, because the others are small and read often.
     private BlockHandle WriteBlock(ReadOnlySpan<byte> block, bool packs = false)
     {
         BlockHandle handle = StoredBlock.Write(_pending, _number, Bytes, block, _version, packs);

@@ -3,14 +3,14 @@ using System.Collections.Immutable;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Chooses the value files whose live values are copied. A file goes only when no table points into it, and with random
-/// keys every table does. So a round takes several files, and purges their tables one by one.
+/// Chooses the value files whose live values are copied. A file is deleted only when no table points into it, and with
+/// random keys every table does. So a round takes several files, and purges their tables one by one.
 /// </summary>
 internal sealed class ValueCollector(EngineOptions options)
 {
-    private const int RoundPart = 8; // Of the live values: what a round may copy before it frees anything.
-    private const int SmallPart = 4; // Of the target size: a shorter file is merged with others.
-    private const int MaxGatheredFiles = 16; // Times the target size: what one compaction may copy.
+    private const int RoundPart = 8; // A round may copy an eighth of the live values before it frees anything.
+    private const int SmallPart = 4; // A file below a quarter of the target size is merged with others.
+    private const int MaxGatheredFiles = 16; // One compaction may copy this many times the target size.
 
     private (TableSet Tables, int Part, bool IsShortOfSpace)? _settled;
     private ImmutableArray<ulong> _toErase = []; // Sorted.
@@ -57,7 +57,7 @@ internal sealed class ValueCollector(EngineOptions options)
         return [.. chosen.Select(static use => use.File).Order()];
     }
 
-    /// <summary>Returns the table to purge next, or null. A round starts when one such part of all is dead.</summary>
+    /// <summary>Returns the table to purge next, or null. A round starts when 1/part of all bytes is dead.</summary>
     public (TableFile Table, int Level)? Next(TableSet tables, int part, bool isShortOfSpace)
     {
         if (_settled == (tables, part, isShortOfSpace)) { return null; }
@@ -91,7 +91,7 @@ internal sealed class ValueCollector(EngineOptions options)
     /// <summary>Ends the round, so that the next one can be smaller.</summary>
     public void Abandon() => Files = [];
 
-    /// <summary>Leaves a file alone from now on. Returns false if it was left alone already.</summary>
+    /// <summary>Excludes a damaged file from now on. Returns false if it was already excluded.</summary>
     public bool Avoid(ulong file)
     {
         if (Damaged.Contains(file)) { return false; }

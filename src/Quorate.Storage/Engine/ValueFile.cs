@@ -4,7 +4,7 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>An open file of values that tables point to. Each table that does holds it; any thread reads it.</summary>
+/// <summary>An open value file, which any thread may read. Each table that points into it holds a reference.</summary>
 internal sealed class ValueFile : EngineFile
 {
     private const int CacheOverheadBytes = 128; // The objects and the slot of a cached value.
@@ -28,7 +28,7 @@ internal sealed class ValueFile : EngineFile
 
     public override string Name => ValueFormat.NameOf(Number);
 
-    public override ulong Order => (2 * Number) + 1; // Behind the table that was written with it.
+    public override ulong Order => (2 * Number) + 1; // After the table with the same number.
 
     public static ValueFile Open(IFileSystem files, string directory, ulong number, long length)
     {
@@ -92,13 +92,14 @@ internal sealed class ValueFile : EngineFile
         if (!_cache!.Contains(_cacheFile, place.Offset)) { File.Prefetch(place.Offset, place.StoredBytes); }
     }
 
-    // One stored value, after its prefix. The block is the caller's.
+    // Returns a verified value as it is stored, with its prefix. The caller owns the block.
     public Block Read(ValuePlace place, BlockPool? pool = null)
     {
         try { return ReadOnce(place, pool); }
         catch (CorruptFileException)
         {
-            File.ForgetCached(place.Offset, place.StoredBytes); // As for blocks: a bit may have turned on its way, or in the system's cache.
+            // A bit may have flipped in transit or in the page cache.
+            File.ForgetCached(place.Offset, place.StoredBytes);
             return ReadOnce(place, pool);
         }
         catch (DiskException refusal) when (refusal.Fault == DiskFault.Failed && IsLost(place.Offset, place.StoredBytes))
@@ -107,10 +108,10 @@ internal sealed class ValueFile : EngineFile
         }
     }
 
-    // What the file has from an offset on, unchecked.
+    // Reads raw bytes without verifying them.
     public int ReadPart(long offset, Span<byte> bytes) => File.Read(offset, bytes);
 
-    // The place is an offset: where a value begins.
+    // The position is the offset of a value.
     public override byte[]? Check(byte[] from, long most, ref long bytes)
     {
         if (from.Length == 0)
@@ -190,24 +191,25 @@ internal sealed class ValueFile : EngineFile
     }
 }
 
-/// <summary>Reads the values of a file one behind the other, whoever points to them, and checks each.</summary>
+/// <summary>Reads and verifies the values of a file in order, whether or not they are live.</summary>
 internal sealed class ValueScan(IFile file, ulong number, long length, long offset)
 {
-    private const int PartBytes = 256 * 1024; // Read at once.
+    private const int PartBytes = 256 * 1024; // The size of one read.
 
     private byte[] _bytes = [];
     private long _from;
     private int _count;
 
-    // Of the next value.
+    // The offset of the next value.
     public long Offset { get; private set; } = offset;
 
-    // Bytes of the last read, from there on.
+    // The length of the last read from the file.
     public int Wanted { get; private set; }
 
     public bool IsAtEnd => Offset >= length;
 
-    // Passes a value. What is wrong with it; null if nothing is. Where its length is wrong, nothing behind it can be found: that is the end.
+    // Advances past one value and returns its defect, or null. An impossible length ends the scan, because the next
+    // value cannot be located.
     public string? Next()
     {
         string? defect = Look(out int bytes);
@@ -222,7 +224,7 @@ internal sealed class ValueScan(IFile file, ulong number, long length, long offs
         return defect;
     }
 
-    // Bytes: what the value seems to take, 0 if that cannot be.
+    // Sets bytes to the value's stored size according to its prefix, or to 0 if that is impossible.
     private string? Look(out int bytes)
     {
         bytes = 0;
@@ -234,7 +236,7 @@ internal sealed class ValueScan(IFile file, ulong number, long length, long offs
         return ValueFormat.CheckValue(Load(bytes), number, Offset);
     }
 
-    // The next bytes of the file; none if it ends before.
+    // Returns the bytes at Offset, or none if the file is too short.
     private ReadOnlySpan<byte> Load(int bytes)
     {
         if (Offset < _from || Offset + bytes > _from + _count)

@@ -2,7 +2,10 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Value files by their numbers, while tables that point into them are written or opened: each is open once, however many tables do. Holds them until it is disposed.</summary>
+/// <summary>
+/// The open value files by number, while tables are being written or opened. Tables that point into the same file share
+/// one object. It holds a reference to each file until it is disposed.
+/// </summary>
 internal sealed class ValueFiles(IFileSystem files, string directory) : IDisposable
 {
     private readonly SortedDictionary<ulong, ValueFile> _known = [];

@@ -3,9 +3,9 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Where a value is that does not stand in its table.</summary>
+/// <summary>A pointer from a table to a separated value.</summary>
 /// <param name="File">Number of the value file.</param>
-/// <param name="Offset">Where its length and checksum begin.</param>
+/// <param name="Offset">The offset of the value's prefix (length and checksum).</param>
 /// <param name="Length">Bytes of the value as it is stored; 0 if there is none.</param>
 /// <param name="LargeLength">The uncompressed length of a large value; 0 for a bulk value.</param>
 internal readonly record struct ValuePlace(ulong File, long Offset, int Length, int LargeLength = 0)
@@ -47,11 +47,11 @@ internal readonly record struct ValuePlace(ulong File, long Offset, int Length, 
     }
 }
 
-/// <summary>What a table says of a value file that it points into.</summary>
-/// <param name="File">Its number.</param>
-/// <param name="Length">Its bytes.</param>
+/// <summary>A table's use of one value file.</summary>
+/// <param name="File">The file's number.</param>
+/// <param name="Length">The file's size.</param>
 /// <param name="Values">How many of its values the table points to.</param>
-/// <param name="Bytes">How much they take of it, their prefixes included.</param>
+/// <param name="Bytes">The stored size of those values, including their prefixes.</param>
 internal readonly record struct ValueUse(ulong File, long Length, long Values, long Bytes)
 {
     public void Write(ByteWriter writer)
@@ -62,7 +62,7 @@ internal readonly record struct ValueUse(ulong File, long Length, long Values, l
         writer.VarUInt((ulong)Bytes);
     }
 
-    // Null if the bytes are no files in the order of their numbers.
+    // Returns null unless the entries are consistent and sorted by file number.
     public static ValueUse[]? TryRead(ref ByteReader reader)
     {
         var uses = new ValueUse[reader.Count(reader.Remaining / 4)];
@@ -78,10 +78,11 @@ internal readonly record struct ValueUse(ulong File, long Length, long Values, l
     }
 }
 
-/// <summary>How values lie in files of their own: a header, then one value behind the other, in the order of their keys.</summary>
+/// <summary>The format of a value file: a header, then the values in key order.</summary>
 /// <remarks>
-/// Header: magic u64 | version u32 | number u64 | crc u32. Value: length u32 | crc32c u32 of (number u64, offset u64, length u32, bytes) | bytes. Each says how long it is,
-/// so that a file can be read without the tables that point into it.
+/// Header: magic u64 | version u32 | number u64 | crc u32.
+/// Value: length u32 | crc32c u32 of (number u64, offset u64, length u32, bytes) | bytes.
+/// Each value has its length, so a file can be read without the tables that point into it.
 /// </remarks>
 internal static class ValueFormat
 {
@@ -108,7 +109,7 @@ internal static class ValueFormat
     public static bool HasHashes(ReadOnlySpan<byte> header) =>
         BinaryPrimitives.ReadUInt32LittleEndian(header[8..]) == HashesVersion;
 
-    // What is wrong with the header; null if nothing is.
+    // Returns a description of the header's defect, or null if it is valid.
     public static string? CheckHeader(ReadOnlySpan<byte> header, ulong number)
     {
         if (header.Length < HeaderBytes) { return "the header is cut short"; }
@@ -134,7 +135,7 @@ internal static class ValueFormat
         writer.U32(Checksum(number, offset, value));
     }
 
-    // What is wrong with a value and its prefix, of "the value ..."; null if nothing is.
+    // Returns the defect of a stored value, worded to follow "the value", or null if it is valid.
     public static string? CheckValue(ReadOnlySpan<byte> stored, ulong number, long offset)
     {
         if (stored.Length < PrefixBytes) { return "is cut short"; }
@@ -144,7 +145,7 @@ internal static class ValueFormat
         return expected == Checksum(number, offset, stored[PrefixBytes..]) ? null : "has a wrong checksum";
     }
 
-    // It covers where the value belongs, so that one read from elsewhere is not taken for it.
+    // The checksum covers the value's location, which detects misdirected reads and writes.
     private static uint Checksum(ulong number, long offset, ReadOnlySpan<byte> value)
     {
         Span<byte> place = stackalloc byte[20];

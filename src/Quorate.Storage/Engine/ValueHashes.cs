@@ -36,7 +36,8 @@ internal sealed class ValueHashes(ValueFile file)
         return null;
     }
 
-    // Null if the file has no hash of that value. The search begins at the last page or at a guess, and its neighbor.
+    // Returns null if the file has no hash of that value. The binary search first tries the loaded page, or a guess,
+    // and its neighbor.
     public ulong? Find(long offset)
     {
         long bytes = Math.Max(0, file.Length - TrailerBytes - file.ValuesEnd);

@@ -4,23 +4,25 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>What is in a value file.</summary>
+/// <summary>The contents of a value file.</summary>
 /// <param name="Path">The file.</param>
-/// <param name="Length">Bytes.</param>
-/// <param name="Number">The number it was written under.</param>
+/// <param name="Length">The file size in bytes.</param>
+/// <param name="Number">The file number.</param>
 /// <param name="Values">Values in it, whether or not a table still points to them.</param>
-/// <param name="ValueBytes">Bytes of them, without what stands before each.</param>
-/// <param name="Damage">Empty if every byte is as it was written.</param>
+/// <param name="ValueBytes">The stored size of the values, without their prefixes.</param>
+/// <param name="Damage">The defects. It is empty if the file is intact.</param>
 public sealed record ValueFileReport(string Path, long Length, ulong Number, long Values, long ValueBytes, ImmutableArray<FileDamage> Damage);
 
-/// <summary>Reads a value file for people, without its engine: what is damaged is told, and the rest is read as far as it can be found.</summary>
+/// <summary>
+/// Reads a value file for display, without opening its engine. It reports damage and continues where it can.
+/// </summary>
 public static class ValueInspector
 {
-    /// <summary>True if a file is named as value files are.</summary>
+    /// <summary>True if the name is that of a value file.</summary>
     public static bool IsName(string name) => ValueFormat.IsName(name);
 
     /// <summary>Reads the whole file.</summary>
-    /// <exception cref="DiskException">The disk refused. Damage of the file is no exception but an item of the report.</exception>
+    /// <exception cref="DiskException">An I/O operation failed. Damage is reported in the result instead.</exception>
     public static ValueFileReport Inspect(IFileSystem files, string path)
     {
         using IFile file = files.Open(path, OpenMode.Read);

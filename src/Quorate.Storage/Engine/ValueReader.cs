@@ -2,18 +2,18 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Reads values for one cursor, when they are asked for. Who walks along a file gets the next ones with the same read.</summary>
+/// <summary>Reads values on demand for one cursor, and reads ahead when the accesses are sequential.</summary>
 /// <param name="maxBytes">The limit of one read, unless a value is larger.</param>
 internal sealed class ValueReader(int maxBytes)
 {
-    private const int MaxGapBytes = 8 * 1024; // Of overwritten values between two large ones that count as in order.
+    private const int MaxGapBytes = 8 * 1024; // Reads of large values count as sequential across gaps of this size.
 
     private ValueFile? _file;
-    private Block? _part; // Of the file, from an offset on.
+    private Block? _part; // Holds _count bytes of the file, starting at _offset.
     private long _offset;
     private int _count;
     private ValuePlace _last;
-    private int _inOrder; // Bytes that were asked for one behind the other, the last value included.
+    private int _inOrder; // The bytes read sequentially so far, including the last value.
 
     // Valid until the next call.
     public ReadOnlySpan<byte> Read(ValueFile file, ValuePlace place)
@@ -35,7 +35,7 @@ internal sealed class ValueReader(int maxBytes)
         bool goesOn = file == _file && gap >= 0 && gap <= (place.IsLarge ? MaxGapBytes : 0);
         if (file != _file || place.Offset < _offset || place.Offset + bytes > _offset + _count)
         {
-            // Of the next file as much as of the one before: flushes have about as much of each stream.
+            // After a jump, read as much as was read before it, because flushes hold similar amounts of a stream.
             int ahead = Math.Min(goesOn ? 2 * _inOrder : _inOrder, maxBytes);
             Load(file, place.Offset, Math.Max(bytes, ahead));
         }
@@ -45,7 +45,7 @@ internal sealed class ValueReader(int maxBytes)
             && ValueFormat.CheckValue(_part!.Span.Slice((int)(place.Offset - _offset), bytes), file.Number, place.Offset) is null;
         if (!isThere)
         {
-            Block alone = file.Read(place); // Says what is wrong with it, unless it was only on its way.
+            Block alone = file.Read(place); // Reports the defect, unless it was transient.
             _part?.Release();
             (_part, _offset, _count) = (alone, place.Offset, bytes);
         }
@@ -67,7 +67,7 @@ internal sealed class ValueReader(int maxBytes)
         try { _count = file.ReadPart(offset, _part.Span[..most]); }
         catch (IOException e) when (e is DiskException or CorruptFileException)
         {
-            // What cannot be read may lie behind what is asked for.
+            // The bad part may lie beyond the requested value, which Find then reads alone.
         }
     }
 }

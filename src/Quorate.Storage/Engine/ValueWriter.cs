@@ -3,7 +3,9 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Writes a value file. It counts only with the table that points into it.</summary>
+/// <summary>
+/// Writes a value file. The file is part of the store only once a table in the manifest points into it.
+/// </summary>
 internal sealed class ValueWriter : IDisposable
 {
     private const int WriteBytes = 256 * 1024; // Bytes handed to the file system at a time.
@@ -68,7 +70,7 @@ internal sealed class ValueWriter : IDisposable
         return new(Number, offset, value.Length);
     }
 
-    // Writes the rest and syncs the file; its name is durable only after a sync of the directory. Gives its length.
+    // Writes the rest, syncs the file and returns its length. Its name is durable only after a directory sync.
     public long Finish()
     {
         if (_hashes is not null) { AppendHashes(_hashes); }

@@ -3,28 +3,28 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Wal;
 
-/// <summary>What a batch is besides a batch of records.</summary>
+/// <summary>Marks the special batches.</summary>
 [Flags]
 internal enum BatchFlags : ushort
 {
     None = 0,
 
-    /// <summary>The first of a segment: the state of all shards.</summary>
+    /// <summary>The first batch of a segment, which has the state of all shards.</summary>
     Checkpoint = 1,
 
-    /// <summary>The last before a clean stop: no records.</summary>
+    /// <summary>The empty last batch of a clean stop.</summary>
     CleanStop = 2,
 }
 
 /// <summary>
-/// The 76 bytes before a batch's records; layout in DESIGN.md. They say where the batch belongs (so that a stale or
-/// misdirected one is not taken for it), where the one before it ended, and how far the log was synced when it was written.
+/// The 76 bytes before a batch's records; DESIGN.md has the layout. The header records the batch's own position, which
+/// exposes a stale or misdirected batch, the end of the previous batch, and how far the log was synced.
 /// </summary>
 internal readonly record struct BatchHeader
 {
     public const int Bytes = 76;
 
-    /// <summary>Batches begin at multiples of this, so that a torn write never touches a sector that was synced.</summary>
+    /// <summary>Batches begin at multiples of this, so that a torn write never touches a synced sector.</summary>
     public const int SectorBytes = 512;
 
     public const ushort CurrentVersion = 1;
@@ -44,7 +44,9 @@ internal readonly record struct BatchHeader
     /// <summary>Where the batch begins.</summary>
     public WalPosition Position { get; init; }
 
-    /// <summary>Where the batch before it ended: the same place, or in an earlier segment for the first of a segment.</summary>
+    /// <summary>
+    /// The end of the previous batch. It equals <see cref="Position"/>, except in the first batch of a segment.
+    /// </summary>
     public WalPosition Previous { get; init; }
 
     /// <summary>Everything before this was durable when the batch was written.</summary>
@@ -67,7 +69,7 @@ internal readonly record struct BatchHeader
     public static long Padded(long bodyBytes) =>
         (Bytes + bodyBytes + SectorBytes - 1) / SectorBytes * SectorBytes;
 
-    /// <summary>True if these bytes begin with a header that was written as it reads; says nothing of the body.</summary>
+    /// <summary>True if the bytes begin with a header that has a valid checksum. It does not check the body.</summary>
     public static bool TryRead(ReadOnlySpan<byte> from, out BatchHeader header)
     {
         header = default;

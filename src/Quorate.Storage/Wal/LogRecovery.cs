@@ -3,11 +3,11 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Wal;
 
-/// <summary>Reads a log's directory without changing it: which segments are the log, where it ends, what it holds.</summary>
+/// <summary>Finds the segments, the end and the contents of a log, without changing its directory.</summary>
 /// <remarks>
-/// The segments are linked backwards: the first batch of each says where the segment before it ended. Where the links or the
-/// batches break, either a crash cut short what was never synced, or synced bytes are damaged; the headers that lie beyond
-/// tell which, since each says how far the log was synced when it was written (DESIGN.md, "Torn or damaged").
+/// Segments are linked backwards: the first batch of each records where the previous segment ended. A broken link or
+/// batch is either a torn write of unsynced data or corruption of synced data. Later headers decide which, because each
+/// records how far the log was synced when it was written (DESIGN.md, "Torn or damaged").
 /// </remarks>
 internal sealed class LogRecovery
 {
@@ -16,15 +16,15 @@ internal sealed class LogRecovery
     private readonly List<SegmentScan> _scans = [];
     private readonly SortedDictionary<ShardId, ReplayedEntries> _entries = [];
     private readonly WalState _whole = new(); // The state at the end.
-    private List<(SegmentScan Scan, uint End)> _links = []; // All of the log, oldest segment first.
+    private List<(SegmentScan Scan, uint End)> _links = []; // All segments of the log, oldest first.
     private WalPosition _end;
 
     private LogRecovery(IFileSystem files, string directory) => (_files, _directory) = (files, directory);
 
-    /// <summary>Segments of the log as far as it is known to be durable, oldest first; empty if there are none.</summary>
+    /// <summary>The segments up to <see cref="Synced"/>, oldest first.</summary>
     public List<WalSegment> Chain { get; } = [];
 
-    /// <summary>Files without any batch of their own: may be reused at once.</summary>
+    /// <summary>Files without a valid batch header, which may be reused at once.</summary>
     public List<WalSegment> Blank { get; } = [];
 
     /// <summary>Files that hold nothing the log needs once <see cref="Carried"/> is durable elsewhere.</summary>
@@ -34,9 +34,9 @@ internal sealed class LogRecovery
     public WalState State { get; } = new();
 
     /// <summary>
-    /// What the log holds beyond <see cref="Synced"/>. It reads well, but may be in the system's cache only: after a failed
-    /// sync a page stays readable and no later sync writes it (Rebello et al., ATC 2020). So it must be written again,
-    /// elsewhere, since overwriting it could tear what was durable after all.
+    /// The records after <see cref="Synced"/>. They are readable, but may exist only in the page cache: after a failed
+    /// fsync a page stays readable, and no later fsync writes it (Rebello et al., ATC 2020). The log must write them
+    /// again in a new location, because overwriting them could tear data that was durable after all.
     /// </summary>
     public WalBatch Carried { get; } = new();
 
@@ -55,7 +55,7 @@ internal sealed class LogRecovery
     /// <summary>The segments from the one that holds <see cref="Synced"/> on, needed or not.</summary>
     public IEnumerable<SegmentScan> Tail => _scans.Where(scan => scan.Sequence >= Synced.Sequence);
 
-    /// <param name="files">The disk.</param>
+    /// <param name="files">The file system.</param>
     /// <param name="directory">The log's own directory.</param>
     /// <param name="isSettled">True if the caller knows that everything readable is on the disk.</param>
     /// <exception cref="CorruptFileException">Synced bytes are damaged or missing.</exception>
@@ -77,7 +77,9 @@ internal sealed class LogRecovery
         return recovery;
     }
 
-    /// <summary>Where the log's part of a segment ends; null if the segment is not part of the log.</summary>
+    /// <summary>
+    /// Returns the offset at which the log leaves a segment, or null if the segment is not part of the log.
+    /// </summary>
     public uint? EndOf(ulong sequence)
     {
         int at = _links.FindIndex(link => link.Scan.Sequence == sequence);
@@ -156,7 +158,7 @@ internal sealed class LogRecovery
         return [];
     }
 
-    // False if the newest segments were not synced and what they link to did not survive: they never happened.
+    // Returns false if the chain links to unsynced data that was lost. Recovery then ignores these newer segments.
     private bool FollowLinks(List<(SegmentScan Scan, uint End)> chain)
     {
         ulong firstLive = chain[0].Scan.Last.FirstLive;
@@ -214,7 +216,7 @@ internal sealed class LogRecovery
                 _whole.Shard(record.Shard).Apply(record, whole);
                 EntriesOf(record.Shard).Apply(record, payload);
 
-                // A checkpoint repeats what came before it, so only the oldest one says anything.
+                // A checkpoint repeats the preceding state, so only the oldest one is needed.
                 if (isDurable || (isState && isOldest)) { State.Shard(record.Shard).Apply(record, segment); }
                 else if (!isState) { Carried.Add(record, payload); }
             }
@@ -284,7 +286,7 @@ internal sealed class ReplayedEntries
                 _copies[record.Index.Value] = Entry(record, payload);
                 break;
             case WalRecordType.Release:
-                // What was written last is without gaps, so indexes are places in the list.
+                // The list has no gaps, so an entry's position follows from its index.
                 ulong released = _written.Count == 0 ? 0 : record.Index.Value + 1 - Math.Min(record.Index.Value + 1, _written[0].Index.Value);
                 _written.RemoveRange(0, (int)Math.Min((ulong)_written.Count, released));
                 if (_copies.Count > 0 && _copies.Keys[^1] <= record.Index.Value) { _copies.Clear(); }
@@ -296,10 +298,10 @@ internal sealed class ReplayedEntries
         }
     }
 
-    /// <summary>The entries after one index up to another.</summary>
+    /// <summary>Returns the entries in a range of indexes, or none if one is missing.</summary>
     /// <param name="released">Exclusive.</param>
     /// <param name="last">Inclusive.</param>
-    /// <param name="missing">An entry between them that is not there; 0 if none is missing.</param>
+    /// <param name="missing">The index of the first missing entry, or 0.</param>
     public ImmutableArray<LogEntry> After(LogIndex released, ulong last, out ulong missing)
     {
         ImmutableArray<LogEntry>.Builder entries = ImmutableArray.CreateBuilder<LogEntry>();

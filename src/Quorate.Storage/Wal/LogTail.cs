@@ -10,8 +10,8 @@ internal static class LogTail
 {
     private const int ZeroBytes = 16 * 1024;
 
-    /// <summary>Makes the end of the log durable where it is, and erases what a crash has left behind it.</summary>
-    /// <param name="files">The disk.</param>
+    /// <summary>Makes the tail of the log durable in place, and erases the torn writes after it.</summary>
+    /// <param name="files">The file system.</param>
     /// <param name="directory">The log's own directory.</param>
     /// <param name="found">What recovery has read, possibly from the operating system's cache.</param>
     /// <returns>The same log with nothing to carry; null if there is no log, or the disk lacks a part of it.</returns>

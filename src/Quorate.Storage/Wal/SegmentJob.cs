@@ -8,7 +8,7 @@ namespace Quorate.Storage.Wal;
 /// </summary>
 public sealed class SegmentJob
 {
-    // Each write becomes a folio of Linux, and a later write into it walks all its blocks.
+    // Linux caches each write as one folio, and a later write into a large folio walks all its blocks.
     private const int FillBytes = 16 * 1024;
 
     private readonly IFileSystem _files;
@@ -25,7 +25,7 @@ public sealed class SegmentJob
 
     internal DiskException? Failure { get; private set; }
 
-    /// <summary>Does the work. The next call of the log takes the result, or the disk's refusal.</summary>
+    /// <summary>Does the work. A later call of the log picks up the result or the I/O error.</summary>
     public void Run()
     {
         try
@@ -41,7 +41,7 @@ public sealed class SegmentJob
         _isDone = true;
     }
 
-    // Makes a file of this length durable.
+    // Creates a file of this length and syncs it.
     internal static void Create(IFileSystem files, string path, long length, bool allocates)
     {
         if (files.Exists(path)) { files.Delete(path); }
@@ -53,7 +53,7 @@ public sealed class SegmentJob
         }
         catch (DiskException e) when (e.Fault == DiskFault.Full)
         {
-            // Others need the room too. If there was no room for its name, it is not there.
+            // Free the space for other writers. The file may not exist if even its creation failed.
             if (files.Exists(path)) { files.Delete(path); }
             throw;
         }

@@ -3,7 +3,7 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Wal;
 
-/// <summary>Reads the batches of one segment's file through a window, so that a large file costs little memory.</summary>
+/// <summary>Reads the batches of one segment through a window, so that a large file takes little memory.</summary>
 internal sealed class SegmentReader : IDisposable
 {
     private const string Suffix = ".wal";
@@ -34,7 +34,7 @@ internal sealed class SegmentReader : IDisposable
     /// <summary>The distance from the start of a batch to its first record.</summary>
     public int RecordsOffset => BatchHeader.Bytes + (IsEncrypted ? IRecordCipher.Overhead : 0);
 
-    /// <summary>The least that one read takes. Default: 1 MiB.</summary>
+    /// <summary>The minimum size of a read. Default: 1 MiB.</summary>
     public int WindowBytes { get; init; } = 1024 * 1024;
 
     /// <summary>Length of the file in bytes.</summary>
@@ -54,7 +54,7 @@ internal sealed class SegmentReader : IDisposable
             && NameOf(sequence) == name;
     }
 
-    /// <summary>Bytes of the file; fewer at its end. Valid until the next call.</summary>
+    /// <summary>Returns bytes of the file, or fewer at its end. The result is valid until the next call.</summary>
     public ReadOnlySpan<byte> Bytes(long offset, int count)
     {
         count = (int)Math.Clamp(Length - offset, 0, count);
@@ -70,7 +70,7 @@ internal sealed class SegmentReader : IDisposable
         return _window.AsSpan((int)(offset - _start), count);
     }
 
-    /// <summary>A header that was written to this place of this segment; its records may be damaged.</summary>
+    /// <summary>Reads a valid header that belongs at this offset of this segment. Its records may be damaged.</summary>
     /// <param name="offset">A multiple of the sector size.</param>
     /// <param name="logId">The log it must belong to; null if that is not known yet.</param>
     /// <param name="header">The header.</param>
@@ -79,8 +79,8 @@ internal sealed class SegmentReader : IDisposable
             && header.Position == new WalPosition(_sequence, (uint)offset)
             && (logId is null || header.LogId == logId);
 
-    /// <summary>A whole batch, as it is stored.</summary>
-    /// <returns>What is wrong at this place; null if the batch is whole.</returns>
+    /// <summary>Reads and verifies a batch, without decrypting it.</summary>
+    /// <returns>The defect at this offset, or null if the batch is valid.</returns>
     public string? ReadBatch(long offset, ulong? logId, out BatchHeader header, out ReadOnlySpan<byte> body)
     {
         body = default;
@@ -104,7 +104,10 @@ internal sealed class SegmentReader : IDisposable
     }
 
     /// <summary>The same as <see cref="ReadBatch"/>, but it decrypts the records.</summary>
-    /// <remarks>No torn write has a good checksum and a wrong tag. Use this only where any defect is damage.</remarks>
+    /// <remarks>
+    /// A torn write cannot have a valid checksum and an invalid authentication tag. Use this method only where every
+    /// defect means corruption.
+    /// </remarks>
     public string? ReadRecords(long offset, ulong? logId, out BatchHeader header, out ReadOnlySpan<byte> records)
     {
         string? defect = ReadBatch(offset, logId, out header, out records);

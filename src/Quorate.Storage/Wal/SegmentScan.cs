@@ -1,6 +1,8 @@
 namespace Quorate.Storage.Wal;
 
-/// <summary>What one pass over a segment's file finds: how far its batches are whole, and what is known of what lies beyond.</summary>
+/// <summary>
+/// The result of scanning one segment: its prefix of valid batches, and what the headers after it reveal.
+/// </summary>
 internal sealed class SegmentScan
 {
     private SegmentScan(ulong sequence, string path, long length)
@@ -16,25 +18,27 @@ internal sealed class SegmentScan
 
     public long Length { get; }
 
-    /// <summary>Header of the first batch; null if that batch is not whole.</summary>
+    /// <summary>The header of the first batch, or null if that batch is invalid.</summary>
     public BatchHeader? First { get; private set; }
 
     /// <summary>Header of the last batch before <see cref="End"/>.</summary>
     public BatchHeader Last { get; private set; }
 
-    /// <summary>End of the batches that are whole without a gap from the start.</summary>
+    /// <summary>The end of the prefix of valid batches.</summary>
     public uint End { get; private set; }
 
-    /// <summary>What is wrong at <see cref="End"/>.</summary>
+    /// <summary>Why no valid batch begins at <see cref="End"/>.</summary>
     public string Defect { get; private set; } = "";
 
     /// <summary>
-    /// The furthest place that any header in this file, also beyond <see cref="End"/>, says was synced. A header counts
-    /// even if its records are damaged: its own checksum says that we wrote it.
+    /// The highest synced position in any header of this file, including those after <see cref="End"/>. A header counts
+    /// even if its records are damaged, because it has its own checksum.
     /// </summary>
     public WalPosition Evidence { get; private set; }
 
-    /// <summary>End of what an unfinished write can be told to have left beyond <see cref="End"/>; else equal to it.</summary>
+    /// <summary>
+    /// The end of the last batch with a valid header after <see cref="End"/>, or else <see cref="End"/>.
+    /// </summary>
     public long TornEnd { get; private set; }
 
     public WalPosition EndPosition => new(Sequence, End);

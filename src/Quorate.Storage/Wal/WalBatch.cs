@@ -2,11 +2,16 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Wal;
 
-/// <summary>What one sync makes durable: records of any number of shards. Built by the loop, written by the sync thread, reused.</summary>
-/// <remarks>All of its records take effect or, if the power goes out before the sync, none. Bytes are copied when they are added.</remarks>
+/// <summary>
+/// Records of any number of shards that the log writes together. A loop fills the batch, and the sync thread writes it.
+/// It can be reused.
+/// </summary>
+/// <remarks>
+/// A batch is atomic: after a crash, either all its records survive or none. Adding a record copies its payload.
+/// </remarks>
 public sealed class WalBatch
 {
-    // A batch that was once this large gives its buffer back when it is emptied. Our own choice.
+    // Clear frees a buffer that has grown beyond this size.
     private const int KeepBytes = 8 * 1024 * 1024;
 
     // Reading a smaller record twice is cheaper than combining checksums.
@@ -32,32 +37,35 @@ public sealed class WalBatch
 
     internal ReadOnlySpan<byte> Body => _bytes.Written[BatchHeader.Bytes..];
 
-    /// <summary>An entry. If its index is not beyond the shard's last one, the old suffix from it on is gone.</summary>
+    /// <summary>Adds an entry. It replaces the shard's existing entries from its index on.</summary>
     public void AddEntry(ShardId shard, in LogEntry entry) =>
         Add(new(WalRecordType.Entry, shard, entry.Index, entry.Term, (ulong)entry.Kind, 0), entry.Payload.Span);
 
-    /// <summary>A shard's hard state.</summary>
+    /// <summary>Adds a shard's hard state.</summary>
     public void AddHardState(ShardId shard, in HardState state) =>
         Add(new(WalRecordType.HardState, shard, state.Commit, state.Term, state.Vote.Value, 0));
 
-    /// <summary>The shard needs no entry up to here any more: its engine has them durably.</summary>
+    /// <summary>Releases the shard's entries up to this position, which its engine has made durable.</summary>
     public void AddRelease(ShardId shard, LogPosition upTo) =>
         Add(new(WalRecordType.Release, shard, upTo.Index, upTo.Term, 0, 0));
 
-    /// <summary>A snapshot replaced the shard's state: all entries before this are gone, the log goes on after the position.</summary>
+    /// <summary>
+    /// Records that a snapshot replaced the shard's state. It discards all the shard's entries, and the log continues
+    /// after the snapshot's position.
+    /// </summary>
     public void AddReset(ShardId shard, LogPosition snapshot) =>
         Add(new(WalRecordType.Reset, shard, snapshot.Index, snapshot.Term, 0, 0));
 
     /// <summary>
-    /// The replica was removed; its id must never come back here. The shard's entries, hard state and release position are
-    /// gone, the tombstone stays.
+    /// Records that the replica was removed, and that its id must never be used on this node again. It discards the
+    /// shard's entries, hard state and release position.
     /// </summary>
     public void AddTombstone(ShardId shard, ReplicaId replica) =>
         Add(new(WalRecordType.Tombstone, shard, LogIndex.Zero, Term.Zero, replica.Value, 0));
 
     /// <summary>
-    /// The shard was deleted: its entries, hard state, release position and tombstones are gone. Whoever adds this has it durably
-    /// elsewhere that the shard must not be created again.
+    /// Records that the shard was deleted. It discards the shard's entries, hard state, release position and
+    /// tombstones. The caller must have recorded durably elsewhere that the shard must not be created again.
     /// </summary>
     public void AddForget(ShardId shard) => Add(new(WalRecordType.Forget, shard, LogIndex.Zero, Term.Zero, 0, 0));
 
@@ -76,7 +84,7 @@ public sealed class WalBatch
         _records[_count++] = record.WriteTo(_bytes, payload);
     }
 
-    /// <summary>All records of another batch, as they are.</summary>
+    /// <summary>Appends all records of another batch.</summary>
     internal void AddAll(WalBatch other)
     {
         _bytes.Raw(other._bytes.Written[BatchHeader.Bytes..]);

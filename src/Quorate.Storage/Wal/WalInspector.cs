@@ -3,35 +3,37 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Wal;
 
-/// <summary>Something found in a log's directory; made for printing as text or JSON.</summary>
+/// <summary>An item found in a log's directory, for printing as text or JSON.</summary>
 public abstract record WalItem;
 
 /// <summary>A segment's file.</summary>
 /// <param name="File">Its path.</param>
 /// <param name="Sequence">Its number.</param>
 /// <param name="Bytes">Its length.</param>
-/// <param name="Role">"log"; "free" if the log needs nothing of it (a spare, or prepared, or never synced); "unknown" in a damaged log.</param>
+/// <param name="Role">
+/// "log"; "free" for a spare, prepared or never synced segment; "unknown" if the log is damaged.
+/// </param>
 public sealed record WalSegmentItem(string File, ulong Sequence, long Bytes, string Role) : WalItem;
 
-/// <summary>A batch whose header is as it was written.</summary>
+/// <summary>A batch with a valid header.</summary>
 /// <param name="File">The segment's path.</param>
 /// <param name="Offset">Where the batch begins.</param>
 /// <param name="Bytes">Its bytes with header and padding.</param>
 /// <param name="Kind">"records", "checkpoint" or "clean stop".</param>
 /// <param name="Synced">How far the log was synced when the batch was written.</param>
-/// <param name="FirstLive">The earliest segment the log needed with this batch.</param>
-/// <param name="IsWhole">True if its records are as they were written.</param>
-/// <param name="IsReachable">False if it lies beyond a place where the segment's batches end: it is not part of the log.</param>
-/// <param name="Records">Its records, those of a damaged batch as far as they can be told apart.</param>
+/// <param name="FirstLive">The earliest segment that the log needed when the batch was written.</param>
+/// <param name="IsWhole">True if its records are intact.</param>
+/// <param name="IsReachable">False if it is not part of the log, as when it follows a damaged batch.</param>
+/// <param name="Records">Its records. Those of a damaged batch are listed as far as their lengths allow.</param>
 public sealed record WalBatchItem(
     string File, long Offset, long Bytes, string Kind, WalPosition Synced, ulong FirstLive, bool IsWhole, bool IsReachable,
     ImmutableArray<WalRecordItem> Records) : WalItem;
 
 /// <summary>A record.</summary>
-/// <param name="Offset">Where in the file it begins.</param>
-/// <param name="Bytes">Its bytes.</param>
-/// <param name="Type">What it says; null if it is damaged.</param>
-/// <param name="Shard">Of which shard.</param>
+/// <param name="Offset">Its offset in the file.</param>
+/// <param name="Bytes">Its size on disk.</param>
+/// <param name="Type">Its type; null if it is damaged.</param>
+/// <param name="Shard">The shard's id.</param>
 /// <param name="Index">Index of the entry or position; the commit index of a hard state.</param>
 /// <param name="Term">Term of the entry, position or hard state.</param>
 /// <param name="Extra">The entry's kind, the hard state's vote or the tombstone's replica.</param>
@@ -41,18 +43,20 @@ public sealed record WalRecordItem(
     long Offset, int Bytes, WalRecordType? Type, ulong Shard, ulong Index, ulong Term, ulong Extra, int PayloadBytes,
     string? Defect) : WalItem;
 
-/// <summary>The last item: what opening this log would say.</summary>
-/// <param name="Defect">Why it would be refused; null if it would open.</param>
+/// <summary>The last item, with the outcome that opening the log would have.</summary>
+/// <param name="Defect">Why opening would fail; null if it would succeed.</param>
 /// <param name="TornBytes">See <see cref="WalRecovery.TornBytes"/>.</param>
 /// <param name="Shards">Shards in it.</param>
 /// <param name="Entries">Entries in it that are still needed.</param>
 public sealed record WalVerdictItem(string? Defect, long TornBytes, int Shards, long Entries) : WalItem;
 
-/// <summary>Reads a log's directory for people: every segment, batch and record, damaged or not. Changes nothing.</summary>
+/// <summary>Lists every segment, batch and record of a log for display, damaged or not. It changes nothing.</summary>
 public static class WalInspector
 {
-    /// <summary>Walks the log, segment by segment. Damage is reported, never thrown. Not while the log is open.</summary>
-    /// <exception cref="DiskException">The disk refused; <see cref="DiskFault.NotFound"/> if there is no such directory.</exception>
+    /// <summary>Reads the log segment by segment, and reports damage as items. The log must not be open.</summary>
+    /// <exception cref="DiskException">
+    /// An I/O operation failed. The fault is <see cref="DiskFault.NotFound"/> if the directory does not exist.
+    /// </exception>
     public static IEnumerable<WalItem> Inspect(IFileSystem files, string directory)
     {
         LogRecovery? log = null;

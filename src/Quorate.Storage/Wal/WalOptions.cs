@@ -3,10 +3,13 @@ namespace Quorate.Storage.Wal;
 /// <summary>Sizes of the write-ahead log.</summary>
 public sealed record WalOptions
 {
-    /// <summary>Bytes of a segment, zero-filled ahead; the first ones of a log are shorter. Default: 64 MiB, as in etcd. At least 16 KiB.</summary>
+    /// <summary>
+    /// The size of a preallocated segment, at least 16 KiB. A log's first segments are shorter. Default: 64 MiB, as in
+    /// etcd.
+    /// </summary>
     public int SegmentBytes { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>What a new log begins with: 1 MiB of 64.</summary>
+    /// <summary>The size of a new log's first segment: 1 MiB by default.</summary>
     internal int LeastSegmentBytes => Math.Max(16 * 1024, SegmentBytes / 64 / 4096 * 4096);
 
     /// <summary>The unit in which the kernel reads a file. It divides the length of every segment.</summary>
@@ -18,17 +21,18 @@ public sealed record WalOptions
     /// </summary>
     public int SpareSegments { get; init; } = 4;
 
-    /// <summary>A shard that still needs a segment this many segments behind the newest is rewritten. Default: 3; our own choice.</summary>
+    /// <summary>
+    /// Live entries in a segment this far behind the newest are copied forward, so that it can be freed. Default: 3.
+    /// </summary>
     public int MaxSegmentsBehind { get; init; } = 3;
 
     /// <summary>
-    /// Random number that marks every batch of a log; used only when the log is created, read from disk ever after. It
-    /// keeps a client's value from passing for a batch, and another node's segment from passing for ours. Default: 0,
-    /// which is fit for tests.
+    /// A random number in every batch header, which keeps a client's value from being mistaken for a batch, and another
+    /// node's segment for this node's. It applies only to a new log. Default: 0, which suits only tests.
     /// </summary>
     public ulong LogId { get; init; }
 
-    /// <summary>Says what is wrong with these options, in the operator's words. Empty if nothing is.</summary>
+    /// <summary>Returns a message for the operator about each invalid option.</summary>
     public IEnumerable<string> Problems()
     {
         if (SegmentBytes < 16 * 1024) { yield return $"wal.segmentBytes is {SegmentBytes}; the least is 16384."; }

@@ -3,10 +3,10 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Wal;
 
-/// <summary>What a record says. The numbers are stored; they never change.</summary>
+/// <summary>The type of a log record. The numbers are stored on disk and must never change.</summary>
 public enum WalRecordType : byte
 {
-    /// <summary>An entry; from its index on, what was there before is gone.</summary>
+    /// <summary>An entry, which replaces the existing entries from its index on.</summary>
     Entry = 1,
 
     /// <summary>Term, vote and commit index.</summary>
@@ -15,31 +15,31 @@ public enum WalRecordType : byte
     /// <summary>Entries up to here are not needed any more.</summary>
     Release = 3,
 
-    /// <summary>All entries before this are gone; the log goes on after this position.</summary>
+    /// <summary>A snapshot replaced all entries. The log continues after this position.</summary>
     Reset = 4,
 
     /// <summary>The replica was removed, and with it the shard's entries and hard state.</summary>
     Tombstone = 5,
 
-    /// <summary>A copy of an entry that is still needed, made so that its old segment can be freed. Replaces nothing.</summary>
+    /// <summary>A copy of a live entry, written so that its old segment can be freed. It replaces nothing.</summary>
     Copy = 6,
 
     /// <summary>A tombstone remembered in a new segment. Removes nothing.</summary>
     OldTombstone = 7,
 
     /// <summary>
-    /// In a checkpoint: what follows are records that the log held beyond the place up to which it was known to be synced
-    /// when it was opened; they were carried over into the new segment.
+    /// In a checkpoint batch, marks the start of the records that recovery copied because they were not known to be
+    /// synced.
     /// </summary>
     Carried = 8,
 
-    /// <summary>The shard was deleted, and its tombstones with it: the log knows nothing of it any more.</summary>
+    /// <summary>The shard was deleted. The log drops all its state, including its tombstones.</summary>
     Forget = 9,
 }
 
-/// <summary>A record without its payload: what the log must know about it.</summary>
-/// <param name="Type">What it says.</param>
-/// <param name="Shard">Of which shard.</param>
+/// <summary>The metadata of a record, without its payload.</summary>
+/// <param name="Type">The record's type.</param>
+/// <param name="Shard">The shard to which it belongs.</param>
 /// <param name="Index">Index of the entry or position; the commit index of a hard state; 0 for tombstones.</param>
 /// <param name="Term">Term of the entry, position or hard state; 0 for tombstones.</param>
 /// <param name="Extra">The entry's kind, the hard state's vote, the tombstone's replica; 0 otherwise.</param>
@@ -56,7 +56,9 @@ internal readonly record struct WalRecord(
 
     public ReplicaId Replica => new(Extra);
 
-    /// <summary>Appends a record: length u32 | crc32c u32 | type u8 | shard, index, term, extra as varints | payload.</summary>
+    /// <summary>
+    /// Appends a record: length u32 | crc32c u32 | type u8 | shard, index, term, extra as varints | payload.
+    /// </summary>
     /// <remarks>The length counts what follows the checksum, which covers the length and what follows.</remarks>
     /// <returns>The record, with its length.</returns>
     public WalRecord WriteTo(ByteWriter writer, ReadOnlySpan<byte> payload)
@@ -117,7 +119,7 @@ internal readonly record struct WalRecord(
         return null;
     }
 
-    /// <summary>Bytes of a damaged record if its length can be believed; a large number if not.</summary>
+    /// <summary>Returns the size that a damaged record's length field claims, which may exceed the batch.</summary>
     public static int ClaimedBytes(ReadOnlySpan<byte> from) => from.Length < PrefixBytes
         ? from.Length
         : (int)Math.Min(int.MaxValue, PrefixBytes + (long)BinaryPrimitives.ReadUInt32LittleEndian(from));

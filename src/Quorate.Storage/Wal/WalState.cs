@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Wal;
 
-/// <summary>A segment's file, as far as the log needs to remember it.</summary>
+/// <summary>The log's metadata about one segment file.</summary>
 internal sealed class WalSegment(ulong sequence, string path, long length)
 {
     public ulong Sequence => sequence;
@@ -15,7 +15,7 @@ internal sealed class WalSegment(ulong sequence, string path, long length)
     /// <summary>Where the next batch goes, or where the last one ended.</summary>
     public uint End { get; set; }
 
-    /// <summary>Runs of entries that some shard still needs from here.</summary>
+    /// <summary>The number of <see cref="EntryRun"/>s in this segment. At 0 it holds no live entry.</summary>
     public int NeededRuns { get; set; }
 
     /// <summary>True if this process has written all of it, so that its runs know their batches.</summary>
@@ -52,7 +52,7 @@ internal sealed class EntryRun(WalSegment segment, ulong first, ulong last, long
     }
 }
 
-/// <summary>What the log holds of a shard, without the entries themselves.</summary>
+/// <summary>The log's state for one shard, without the entries themselves.</summary>
 internal sealed class WalShard(ShardId id)
 {
     public ShardId Id => id;
@@ -66,10 +66,13 @@ internal sealed class WalShard(ShardId id)
 
     public SortedSet<ReplicaId> Tombstones { get; } = [];
 
-    /// <summary>Where the live entries are, ordered by index.</summary>
+    /// <summary>
+    /// The locations of the live entries. The runs are sorted and disjoint, and lie after <see cref="Released"/> and up
+    /// to <see cref="LastIndex"/>.
+    /// </summary>
     public List<EntryRun> Runs { get; } = [];
 
-    /// <summary>True if the log must say something of this shard in each new segment.</summary>
+    /// <summary>True if the log holds any state of this shard.</summary>
     public bool IsKnown => Tombstones.Count > 0 || HardState != default || Released != LogPosition.Zero || Runs.Count > 0;
 
     public void Apply(in WalRecord record, WalSegment segment)
@@ -168,7 +171,7 @@ internal sealed class WalShard(ShardId id)
     }
 }
 
-/// <summary>What the log holds of all shards, without the entries themselves.</summary>
+/// <summary>The log's state for all shards, without the entries themselves.</summary>
 internal sealed class WalState
 {
     private readonly Dictionary<ShardId, WalShard> _byId = [];
@@ -189,7 +192,7 @@ internal sealed class WalState
         return shard;
     }
 
-    /// <summary>Takes over a batch that is about to be written.</summary>
+    /// <summary>Applies a batch that is about to be written.</summary>
     public void Apply(WalBatch batch, WalSegment segment)
     {
         foreach (ref readonly WalRecord record in batch.Records)
@@ -206,13 +209,17 @@ internal sealed class WalState
         }
     }
 
-    /// <summary>Takes over records that were read back. They need not follow each other: copies may come late.</summary>
+    /// <summary>
+    /// Applies recovered records. Their indexes need not be consecutive, because copies may follow later entries.
+    /// </summary>
     public void Replay(WalBatch batch, WalSegment segment)
     {
         foreach (ref readonly WalRecord record in batch.Records) { Shard(record.Shard).Apply(record, segment); }
     }
 
-    /// <summary>Adds to a batch all that makes earlier segments unnecessary, but for the entries.</summary>
+    /// <summary>
+    /// Adds the state of every shard to a batch, so that earlier segments are needed only for their entries.
+    /// </summary>
     public void AddCheckpointTo(WalBatch batch)
     {
         foreach (WalShard shard in _ordered.Values)

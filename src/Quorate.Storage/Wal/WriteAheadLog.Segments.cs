@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Wal;
 
-// How segments come, go and are freed of laggards.
+// Creates, rotates and frees segments, and copies the entries of lagging shards out of old ones.
 public sealed partial class WriteAheadLog
 {
     private const int MaxBatchBytes = 1024 * 1024 * 1024;
@@ -11,7 +11,7 @@ public sealed partial class WriteAheadLog
     private const string JobFileName = "next.tmp";
     private const string OwnFileName = "short.tmp";
 
-    private int _firstInChain; // Of _chain: the first segment that is still needed.
+    private int _firstInChain; // The index in _chain of the first needed segment. The next sync frees earlier ones.
     private WalSegment? _next; // Has its full length and a durable name; holds no batch of its own.
     private SegmentJob? _job;
     private long _lateBytes; // The length of the last segment that a job did not finish in time.
@@ -19,8 +19,8 @@ public sealed partial class WriteAheadLog
     private bool _isShrinking;
     private bool _mayShorten; // The current shrink has not replaced a long segment yet.
     private bool _copying;
-    private bool _isOutOfSpace; // During this shortage the log was opened, or not even a short segment did fit.
-    private bool _isShortOfSpace; // From a segment that did not fit until one of a quarter of the full length does.
+    private bool _isOutOfSpace; // In this shortage, the log was opened or not even a short segment fitted.
+    private bool _isShortOfSpace; // Set when a segment does not fit, until a quarter of the full length fits.
 
     /// <summary>
     /// Runs a job on another thread, and calls <see cref="PrepareNext"/> on the log's thread afterwards. The job must
@@ -33,8 +33,8 @@ public sealed partial class WriteAheadLog
     /// renames a file, unless the disk is full, so the owner calls it after each <see cref="Sync"/>.
     /// </summary>
     /// <exception cref="DiskException">
-    /// With <see cref="DiskFault.Full"/> there is no room for another segment: the log is whole and may be used on, but a
-    /// later <see cref="Write"/> will fail for good unless this succeeds before. All other faults are final.
+    /// With <see cref="DiskFault.Full"/>, there is no space for another segment. The log stays usable, but a later
+    /// <see cref="Write"/> may fail permanently unless this method succeeds first. All other faults are fatal.
     /// </exception>
     public void PrepareNext()
     {
@@ -131,7 +131,7 @@ public sealed partial class WriteAheadLog
         }
         catch (DiskException e) when (e.Fault == DiskFault.Full)
         {
-            return false; // The log keeps the room that it has.
+            return false; // The log keeps its current segments.
         }
 
         Probes.LogShrunk.Hit();
@@ -162,7 +162,7 @@ public sealed partial class WriteAheadLog
 
     private bool Allocates => _bytesPerSync >= BulkSyncBytes;
 
-    // As long as all there are, up to what is set: a log that holds little neither takes nor fills 128 MiB when it begins.
+    // As large as all existing segments together, up to SegmentBytes, so that a small log does not preallocate 128 MiB.
     private long OrdinaryBytes =>
         Math.Clamp(Math.Max(DiskBytes, 2 * _lateBytes), _options.LeastSegmentBytes, _options.SegmentBytes);
 
@@ -183,7 +183,7 @@ public sealed partial class WriteAheadLog
         return true;
     }
 
-    // Makes the next segment current. It has room for the checkpoint in _own and this many bytes behind it.
+    // Makes the next segment current. It has room for the checkpoint in _own and this many more bytes.
     private void OpenNext(long bytes)
     {
         long least = BatchHeader.Padded(BodyBytesOf(_own)) + bytes + BatchHeader.Padded(0);
@@ -302,8 +302,9 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    // Entries that shards still need from the oldest segment go to the newest, so that the oldest can be freed. If they fill much of a
-    // segment, copying fills the log nearly as fast as it frees it: that waits until three quarters of the log are of no use.
+    // Copies the live entries of the oldest segment to the newest, so that the oldest can be freed. If they fill much
+    // of a segment, copying fills the log nearly as fast as it frees it, so it waits until three quarters of the log
+    // are dead.
     private void CopyOldest()
     {
         while (_chain[_firstInChain].NeededRuns == 0 && _firstInChain < _chain.Count - 1) { _firstInChain++; }

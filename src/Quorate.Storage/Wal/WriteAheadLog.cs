@@ -3,12 +3,12 @@ using Quorate.Core;
 namespace Quorate.Storage.Wal;
 
 /// <summary>
-/// The node's one log: hard states and entries of all shards. After <see cref="Sync"/> returns, everything written before it
-/// survives a power cut. Used by one thread at a time (the sync thread).
+/// The node's write-ahead log, with the hard states and entries of all shards. After <see cref="Sync"/> returns,
+/// everything written before it survives a power loss. One thread uses it at a time (the sync thread).
 /// </summary>
 /// <remarks>
-/// The rhythm: any number of <see cref="Write"/>, then one <see cref="Sync"/>, then <see cref="PrepareNext"/>.
-/// Format, recovery and reasons: DESIGN.md beside this file.
+/// Call <see cref="Write"/> any number of times, then <see cref="Sync"/> once, then <see cref="PrepareNext"/>.
+/// DESIGN.md describes the format and the recovery.
 /// </remarks>
 public sealed partial class WriteAheadLog : IDisposable
 {
@@ -63,12 +63,14 @@ public sealed partial class WriteAheadLog : IDisposable
     private WalSegment Current => _chain[^1];
 
     /// <summary>Opens or creates the log and reads what it holds. Begins a new segment if there is room.</summary>
-    /// <param name="files">The disk.</param>
-    /// <param name="directory">The log's own directory; created if it is not there. Files with names of others are left alone.</param>
+    /// <param name="files">The file system.</param>
+    /// <param name="directory">
+    /// The log's own directory, which is created if necessary. Unknown files are ignored.
+    /// </param>
     /// <param name="options">Sizes. They may differ from those the log was written with.</param>
     /// <param name="recovery">What the log holds.</param>
-    /// <exception cref="CorruptFileException">A record that was synced does not read back as written. Nothing was changed.</exception>
-    /// <exception cref="DiskException">The disk refused.</exception>
+    /// <exception cref="CorruptFileException">Synced data is damaged. Nothing was changed.</exception>
+    /// <exception cref="DiskException">An I/O operation failed.</exception>
     public static WriteAheadLog Open(IFileSystem files, string directory, WalOptions options, out WalRecovery recovery)
     {
         WalRecovery? found = null;
@@ -77,13 +79,13 @@ public sealed partial class WriteAheadLog : IDisposable
         return log;
     }
 
-    /// <summary>The same, for an owner that must check what it knows against the log before the log is changed.</summary>
-    /// <param name="files">The disk.</param>
+    /// <summary>Opens the log, and lets the owner validate the recovered state before the log is changed.</summary>
+    /// <param name="files">The file system.</param>
     /// <param name="directory">The log's own directory.</param>
     /// <param name="options">Sizes.</param>
-    /// <param name="beforeFirstWrite">Takes what the log holds. If it throws, nothing is changed.</param>
-    /// <exception cref="CorruptFileException">A record that was synced does not read back as written. Nothing was changed.</exception>
-    /// <exception cref="DiskException">The disk refused.</exception>
+    /// <param name="beforeFirstWrite">Receives the recovered state. If it throws, nothing is changed.</param>
+    /// <exception cref="CorruptFileException">Synced data is damaged. Nothing was changed.</exception>
+    /// <exception cref="DiskException">An I/O operation failed.</exception>
     public static WriteAheadLog Open(IFileSystem files, string directory, WalOptions options, Action<WalRecovery> beforeFirstWrite)
     {
         Invariant.Holds(!options.Problems().Any(), $"{string.Join(' ', options.Problems())}");
@@ -119,22 +121,26 @@ public sealed partial class WriteAheadLog : IDisposable
         return log;
     }
 
-    /// <summary>True if the directory, which must exist, has a segment: from the first opening on it always has one.</summary>
-    /// <exception cref="DiskException">The disk refused.</exception>
+    /// <summary>True if the directory, which must exist, has a segment. A log that was ever opened has one.</summary>
+    /// <exception cref="DiskException">An I/O operation failed.</exception>
     public static bool Exists(IFileSystem files, string directory) =>
         files.List(directory).Any(name => SegmentReader.TryParseName(name, out _));
 
-    /// <summary>Reads what a log holds, as opening would, and changes nothing. Not while the log is open.</summary>
+    /// <summary>Recovers the contents of a log without changing it. The log must not be open.</summary>
     /// <exception cref="CorruptFileException">A record that was synced does not read back as written.</exception>
-    /// <exception cref="DiskException">The disk refused; <see cref="DiskFault.NotFound"/> if there is no such directory.</exception>
+    /// <exception cref="DiskException">
+    /// An I/O operation failed. The fault is <see cref="DiskFault.NotFound"/> if the directory does not exist.
+    /// </exception>
     public static WalRecovery Read(IFileSystem files, string directory) => LogRecovery.Read(files, directory).Found;
 
     /// <summary>
-    /// Writes a batch behind the last one, with one write call; not durable yet. Does nothing if it is empty. The batch may
-    /// be reused once this returns. A batch larger than a segment gets a segment of its own size.
+    /// Appends a batch with one write call, without syncing it, and ignores an empty batch. The caller may then reuse
+    /// the batch. A batch larger than a segment gets a segment of its own size.
     /// </summary>
     /// <exception cref="DiskException">The log may not be used any more.</exception>
-    /// <exception cref="CorruptFileException">An old segment whose entries were to be copied is damaged. The log may not be used any more.</exception>
+    /// <exception cref="CorruptFileException">
+    /// An old segment with entries to copy is damaged. The log may not be used any more.
+    /// </exception>
     public void Write(WalBatch batch)
     {
         FailIfUnusable();
@@ -155,7 +161,7 @@ public sealed partial class WriteAheadLog : IDisposable
     }
 
     /// <summary>Makes all written batches durable.</summary>
-    /// <exception cref="DiskException">What was not durable may be lost for good. The log may not be used any more.</exception>
+    /// <exception cref="DiskException">Unsynced batches may be lost. The log may not be used any more.</exception>
     public void Sync()
     {
         FailIfUnusable();
@@ -171,8 +177,8 @@ public sealed partial class WriteAheadLog : IDisposable
         }
     }
 
-    /// <summary>Closes the files; a clean stop writes a last batch that marks all before it as synced.</summary>
-    /// <remarks>Written batches that no sync has covered are synced too. After a failure, only closes.</remarks>
+    /// <summary>Closes the files. A clean stop writes a last batch that marks all earlier ones as synced.</summary>
+    /// <remarks>It also syncs the unsynced batches. After a failure, it only closes the files.</remarks>
     public void Dispose()
     {
         if (_closed) { return; }
@@ -183,7 +189,7 @@ public sealed partial class WriteAheadLog : IDisposable
         }
         catch (DiskException)
         {
-            // Nothing was promised for what is lost here: all that a Sync covered is durable.
+            // No acknowledged write is lost, because everything that a Sync covered is durable.
         }
         finally
         {
@@ -193,7 +199,7 @@ public sealed partial class WriteAheadLog : IDisposable
         }
     }
 
-    // Nothing that recovery relied on is touched before the first batch of the new segment is durable.
+    // Starts a new segment. It changes nothing that recovery relied on until that segment's first batch is durable.
     private void Begin(LogRecovery found)
     {
         string unfinished = $"{_directory}/{JobFileName}";
