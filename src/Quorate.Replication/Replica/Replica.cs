@@ -402,7 +402,7 @@ internal sealed partial class Replica
         _isHeartbeatDue |= beginsInterval;
         if (Quiet.IsOn && !beginsInterval) { _clock.Tick(isStopped: false, _raft.Commit); }
         else { TickParts(); }
-        if (Now % AdaptTicks == 0) { _engine.Adapt(least: Config.Buggify is null ? 0 : 16 * 1024); }
+        if (Now % AdaptTicks == 0) { _engine.Adapt(minBytes: Config.Buggify is null ? 0 : 16 * 1024); }
         if (!IsDirty && _reach?.Tick() == true) { MarkDirty(); }
         Quiet.VisitIfNeeded();
         Sleep.BeginIfIdle();

@@ -92,10 +92,10 @@ internal sealed unsafe class Block : Shared
 /// <summary>Unreferenced blocks, kept so that a cache miss can reuse the memory of an evicted block.</summary>
 internal sealed class BlockPool
 {
-    private const int MostKept = 8;              // Enough for the reads of a few threads.
-    private const int MostBytesKept = 64 * 1024; // Per block. The memory of large values is freed.
+    private const int MaxKept = 8;              // Enough for the reads of a few threads.
+    private const int MaxBytesKept = 64 * 1024; // Per block. The memory of large values is freed.
 
-    private readonly Block?[] _kept = new Block?[MostKept];
+    private readonly Block?[] _kept = new Block?[MaxKept];
     private readonly object _gate = new();
     private int _count;
 
@@ -122,10 +122,10 @@ internal sealed class BlockPool
 
     public void Return(Block block)
     {
-        if (block.Capacity > MostBytesKept) { block.FreeMemory(); }
+        if (block.Capacity > MaxBytesKept) { block.FreeMemory(); }
         using (Exclusive.Enter(_gate))
         {
-            if (_count < MostKept)
+            if (_count < MaxKept)
             {
                 _kept[_count++] = block;
                 return;

@@ -8,13 +8,13 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 /// <remarks>
 /// Record: shared varint | rest varint | value length + 1 varint, 0 for a tombstone | rest of the key | value.
-/// If the value is in a value file, a pointer replaces it and <see cref="Elsewhere"/> is added to the length. The block
-/// ends with the restart offsets, u32 each, and their count, u32.
+/// If the value is in a value file, a pointer replaces it and <see cref="SeparatedFlag"/> is added to the length. The
+/// block ends with the restart offsets, u32 each, and their count, u32.
 /// </remarks>
 internal sealed class BlockBuilder
 {
     internal const int RestartInterval = 16; // As in LevelDB.
-    internal const int Elsewhere = 1 << 30; // Exceeds the length of every value.
+    internal const int SeparatedFlag = 1 << 30; // Exceeds the length of every value.
 
     private readonly ByteWriter _bytes = new(4096);
     private readonly ByteWriter _lastKey = new();
@@ -27,16 +27,16 @@ internal sealed class BlockBuilder
 
     public ReadOnlySpan<byte> LastKey => _lastKey.Written;
 
-    public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isTombstone, bool isElsewhere = false)
+    public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isTombstone, bool isSeparated = false)
     {
-        Invariant.Holds(value.Length < Elsewhere, $"a value of {value.Length} bytes");
+        Invariant.Holds(value.Length < SeparatedFlag, $"a value of {value.Length} bytes");
         int shared = 0;
         if (Count % RestartInterval == 0) { _restarts.Add(_bytes.Length); }
         else { shared = key.CommonPrefixLength(_lastKey.Written); }
 
         _bytes.VarUInt((ulong)shared);
         _bytes.VarUInt((ulong)(key.Length - shared));
-        _bytes.VarUInt(isTombstone ? 0 : (ulong)((isElsewhere ? Elsewhere : 0) + value.Length + 1));
+        _bytes.VarUInt(isTombstone ? 0 : (ulong)((isSeparated ? SeparatedFlag : 0) + value.Length + 1));
         _bytes.Raw(key[shared..]);
         _bytes.Raw(value);
         _lastKey.Truncate(shared);

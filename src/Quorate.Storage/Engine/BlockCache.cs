@@ -17,14 +17,14 @@ namespace Quorate.Storage.Engine;
 public sealed class BlockCache
 {
     private const int ShardCount = 16; // Reduces lock contention.
-    private const int MostLentPart = 4;
+    private const int MaxLentPart = 4;
     private const int KeptPart = 4;
     private const int ReservedPart = 8;
     private const ulong ReservedFile = 1UL << 63;
-    private const int MostChances = 3;
-    private const int ThirstPerMiss = 16; // A hit subtracts 1, so the score grows above a miss rate of 1 in 17.
-    private const int Thirsty = 8 * ThirstPerMiss;
-    private const int MostThirst = 8 * Thirsty;
+    private const int MaxChances = 3;
+    private const int ScorePerMiss = 16; // A hit subtracts 1, so the score grows above a miss rate of 1 in 17.
+    private const int HighMissScore = 8 * ScorePerMiss;
+    private const int MaxMissScore = 8 * HighMissScore;
 
     private readonly Shard[] _shards = new Shard[ShardCount];
     private readonly object _gate = new();
@@ -32,7 +32,7 @@ public sealed class BlockCache
     private readonly long _bytes;
     private long _lent;
     private long _yielded;
-    private int _thirst; // Only a hint: it is not synchronized, so updates may be lost or late.
+    private int _missScore; // Only a hint: it is not synchronized, so updates may be lost or late.
 
     /// <summary>Creates an empty cache.</summary>
     /// <param name="bytes">The capacity in bytes; 0 disables caching.</param>
@@ -79,7 +79,7 @@ public sealed class BlockCache
     }
 
     /// <summary>True while the recent miss rate is high enough for prefetching from disk to pay.</summary>
-    public bool IsThirsty => _thirst >= Thirsty;
+    public bool MissesOften => _missScore >= HighMissScore;
 
     private long ShardBudget => Math.Max(_bytes - _lent - _yielded, (_bytes - _lent) / KeptPart) / ShardCount;
 
@@ -100,7 +100,7 @@ public sealed class BlockCache
     {
         using (Exclusive.Enter(_gate))
         {
-            if (now > before && _lent - before + now > _bytes / MostLentPart) { return false; }
+            if (now > before && _lent - before + now > _bytes / MaxLentPart) { return false; }
             _lent += now - before;
             foreach (Shard shard in _shards) { shard.Budget = ShardBudget; }
             return true;
@@ -120,9 +120,9 @@ public sealed class BlockCache
         var key = new BlockKey(file, offset);
         Block? found = ShardOf(key).Find(key, isPassed);
         if (isPassed) { return found; }
-        int thirst = _thirst;
-        if (found is null) { _thirst = Math.Min(thirst + ThirstPerMiss, MostThirst); }
-        else if (thirst > 0) { _thirst = thirst - 1; }
+        int score = _missScore;
+        if (found is null) { _missScore = Math.Min(score + ScorePerMiss, MaxMissScore); }
+        else if (score > 0) { _missScore = score - 1; }
         return found;
     }
 
@@ -219,7 +219,7 @@ public sealed class BlockCache
                 if (!isPassed)
                 {
                     Hits++;
-                    slot.Chances = Math.Min(slot.Chances + 1, MostChances);
+                    slot.Chances = Math.Min(slot.Chances + 1, MaxChances);
                 }
 
                 slot.Block!.Acquire();

@@ -20,7 +20,7 @@ internal sealed unsafe class BlockCursor
     private int _keyLength;
     private int _value;
     private int _valueLength;   // -1 for a tombstone.
-    private bool _isElsewhere;
+    private bool _isSeparated;
 
     public long BlockOffset { get; private set; } = -1;
 
@@ -36,7 +36,7 @@ internal sealed unsafe class BlockCursor
     public bool IsTombstone => _valueLength < 0;
 
     // True if Value is a pointer into a value file.
-    public bool IsElsewhere => _isElsewhere;
+    public bool IsSeparated => _isSeparated;
 
     // Moves to another block, and takes over the caller's reference.
     public void Reset(Block block, string path, long offset)
@@ -108,8 +108,8 @@ internal sealed unsafe class BlockCursor
         int shared = Number(ref at);
         int rest = Number(ref at);
         int value = Number(ref at);
-        _isElsewhere = value > BlockBuilder.Elsewhere;
-        if (_isElsewhere) { value -= BlockBuilder.Elsewhere; }
+        _isSeparated = value > BlockBuilder.SeparatedFlag;
+        if (_isSeparated) { value -= BlockBuilder.SeparatedFlag; }
         if (shared > _keyLength || rest > _end - at || Math.Max(0, value - 1) > _end - at - rest) { throw Damage("a record runs past its block"); }
         if (shared + rest > _key.Length) { Array.Resize(ref _key, Math.Max(shared + rest, _key.Length * 2)); }
         At(at, rest).CopyTo(_key.AsSpan(shared));

@@ -48,7 +48,7 @@ internal sealed class Compaction
     public bool IsMove => Inputs.Length == 1 && Skipped.IsEmpty;
 
     // True if the inputs have range tombstones, or many point tombstones, that a rewrite would drop.
-    public bool HasIdleDeletions => IsBottommost && Inputs.Any(static table => !table.Ranges.IsEmpty || table.Properties.Tombstones > table.Info.Records / 8);
+    public bool HasObsoleteDeletions => IsBottommost && Inputs.Any(static table => !table.Ranges.IsEmpty || table.Properties.Tombstones > table.Info.Records / 8);
 
     // The files of the next non-empty level below the target (LevelDB's grandparents). None if the target is level 0.
     public ImmutableArray<TableFile> Below => ToLevel == 0 ? [] : _others.Skip(ToLevel + 1).FirstOrDefault(static level => !level.IsEmpty, []);

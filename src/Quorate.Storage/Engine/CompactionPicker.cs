@@ -8,7 +8,7 @@ namespace Quorate.Storage.Engine;
 internal static class CompactionPicker
 {
     // Level 0 is compacted within itself if each of its bytes would rewrite more than this many bytes of the base.
-    private const int DearFactor = 4;
+    private const int MaxRewriteFactor = 4;
     private const int OverheadPart = 16; // Of a full file: the fixed cost of a compaction, where files are grouped.
 
     // Returns the compaction of the level with the highest score, or null if no level has reached its target.
@@ -16,14 +16,14 @@ internal static class CompactionPicker
     {
         LevelShape shape = ShapeOf(tables, options);
         int from = -1;
-        Int128 most = 999;
+        Int128 maxScore = 999;
         for (int level = 0; level < TableSet.Bottom; level++)
         {
             Int128 score = ScoreOf(tables, level, shape, options);
-            if (score > most)
+            if (score > maxScore)
             {
                 from = level;
-                most = score;
+                maxScore = score;
             }
         }
 
@@ -115,8 +115,8 @@ internal static class CompactionPicker
         }
 
         Compaction down = MergeTouched(tables, Deepest(tables), toLevel);
-        bool isDear = BytesOf(down.InputsOf(toLevel)) > DearFactor * BytesOf(down.InputsOf(0));
-        return isDear && tables.Level0Runs > 1 ? Merge(tables, 0, NewestRuns(tables), 0) : down;
+        bool isCostly = BytesOf(down.InputsOf(toLevel)) > MaxRewriteFactor * BytesOf(down.InputsOf(0));
+        return isCostly && tables.Level0Runs > 1 ? Merge(tables, 0, NewestRuns(tables), 0) : down;
     }
 
     // Finds a large file that overlaps no other, as ascending keys produce. It can move down without being rewritten.
@@ -125,7 +125,7 @@ internal static class CompactionPicker
         foreach (TableFile table in tables.Levels[0])
         {
             if (table.LevelBytes < options.FileBytes / 2) { continue; }
-            if (tables.Levels[0].Count(other => Meet(table, other)) > 1) { continue; }
+            if (tables.Levels[0].Count(other => Overlap(table, other)) > 1) { continue; }
             Compaction alone = Merge(tables, 0, [table], toLevel);
             if (alone.IsMove) { return alone; }
         }
@@ -170,7 +170,7 @@ internal static class CompactionPicker
         ImmutableArray<TableFile> lower = tables.Levels[to];
         long groupBytes = upper.Any(options.IsSkippable) ? options.FileBytes : 0;
         (int First, int Count) best = default;
-        long least = long.MaxValue;
+        long minCost = long.MaxValue;
         for (int first = 0; first < upper.Length; first++)
         {
             int at = TableSet.FirstNotBefore(lower, upper[first].Info.Smallest);
@@ -189,8 +189,8 @@ internal static class CompactionPicker
 
                 weight += tables.WeightOf(table);
                 long cost = rewritten * 1000 / weight;
-                if (cost >= least) { continue; }
-                least = cost;
+                if (cost >= minCost) { continue; }
+                minCost = cost;
                 best = (first, last - first + 1);
             }
         }
@@ -220,10 +220,10 @@ internal static class CompactionPicker
     }
 
     // Returns the first non-empty level below the given one, or the limit if that comes first.
-    private static int NextUsed(TableSet tables, int level, int atMost)
+    private static int NextUsed(TableSet tables, int level, int limit)
     {
         do { level++; }
-        while (level < atMost && tables.Levels[level].IsEmpty);
+        while (level < limit && tables.Levels[level].IsEmpty);
         return level;
     }
 
@@ -241,7 +241,7 @@ internal static class CompactionPicker
         return [.. tables.Where(table => table.Info.Overlaps(smallest, end))];
     }
 
-    private static bool Meet(TableFile one, TableFile other) => one.Info.Overlaps(other.Info);
+    private static bool Overlap(TableFile one, TableFile other) => one.Info.Overlaps(other.Info);
 
     private static bool StartsBeforeEnd(TableFile one, TableFile other) =>
         one.Info.Smallest.AsSpan().SequenceCompareTo(other.Info.End) < 0;

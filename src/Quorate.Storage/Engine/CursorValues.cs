@@ -17,51 +17,51 @@ internal sealed class CursorValues(bool fillsCache)
     private ValueReader?[] _large = [];
     private Dictionary<ulong, ValueHashes>? _hashes;
     private Block? _current;
-    private ValuePlace _place;
+    private ValuePointer _pointer;
     private long _misses;
 
     // The result is valid until the next call.
-    public ReadOnlySpan<byte> Read(TableFile table, ValuePlace place)
+    public ReadOnlySpan<byte> Read(TableFile table, ValuePointer pointer)
     {
-        if (!place.IsLarge) { return ReadStored(table, place); }
-        if (place != _place)
+        if (!pointer.IsLarge) { return ReadStored(table, pointer); }
+        if (pointer != _pointer)
         {
-            ValueFile file = table.FileOf(place);
-            Block next = file.FindCached(place)
-                ?? (!fillsCache ? file.Unpack(place, ReadStored(table, place))
-                    : ReadsAlone(place) ? file.Load(place)
-                    : file.Cache(place, ReadStored(table, place)));
+            ValueFile file = table.FileOf(pointer);
+            Block next = file.FindCached(pointer)
+                ?? (!fillsCache ? file.Decompress(pointer, ReadStored(table, pointer))
+                    : ReadsAlone(pointer) ? file.Load(pointer)
+                    : file.Cache(pointer, ReadStored(table, pointer)));
             _current?.Release();
-            (_current, _place) = (next, place);
+            (_current, _pointer) = (next, pointer);
         }
 
         return _current!.Span[ValueFormat.PrefixBytes..];
     }
 
     // Returns the value as it is stored, without decompressing it. It bypasses the cache.
-    public ReadOnlySpan<byte> ReadStored(TableFile table, ValuePlace place)
+    public ReadOnlySpan<byte> ReadStored(TableFile table, ValuePointer pointer)
     {
-        int index = table.IndexOf(place);
+        int index = table.IndexOf(pointer);
         ValueFile file = table.Values[index];
-        if (!place.IsLarge || place.StoredBytes > LargeAheadBytes)
+        if (!pointer.IsLarge || pointer.StoredBytes > LargeAheadBytes)
         {
-            return (_bulk ??= new(place.IsLarge ? 0 : BulkAheadBytes)).Read(file, place);
+            return (_bulk ??= new(pointer.IsLarge ? 0 : BulkAheadBytes)).Read(file, pointer);
         }
 
         if (_large.Length == 0) { _large = new ValueReader?[MaxFiles]; }
-        return (_large[index % MaxFiles] ??= new(LargeAheadBytes)).Read(file, place);
+        return (_large[index % MaxFiles] ??= new(LargeAheadBytes)).Read(file, pointer);
     }
 
     // Null if the value's file has no hash of it.
-    public ulong? FindHash(TableFile table, ValuePlace place)
+    public ulong? FindHash(TableFile table, ValuePointer pointer)
     {
-        if (!(_hashes ??= []).TryGetValue(place.File, out ValueHashes? hashes))
+        if (!(_hashes ??= []).TryGetValue(pointer.File, out ValueHashes? hashes))
         {
             if (_hashes.Count == MaxHashedFiles) { _hashes.Clear(); }
-            _hashes[place.File] = hashes = new(table.FileOf(place));
+            _hashes[pointer.File] = hashes = new(table.FileOf(pointer));
         }
 
-        return hashes.Find(place.Offset);
+        return hashes.Find(pointer.Offset);
     }
 
     public void Release()
@@ -70,8 +70,9 @@ internal sealed class CursorValues(bool fillsCache)
         _bulk?.Release();
         foreach (ValueReader? reader in _large) { reader?.Release(); }
         _current?.Release();
-        (_current, _place, _misses) = (null, default, 0);
+        (_current, _pointer, _misses) = (null, default, 0);
     }
 
-    private bool ReadsAlone(ValuePlace place) => place.StoredBytes > LargeAheadBytes / 4 || ++_misses <= SingleReads;
+    private bool ReadsAlone(ValuePointer pointer) =>
+        pointer.StoredBytes > LargeAheadBytes / 4 || ++_misses <= SingleReads;
 }

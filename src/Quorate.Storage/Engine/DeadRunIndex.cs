@@ -52,7 +52,7 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
     }
 
     /// <summary>Returns the end of the run that contains the key, or else the key.</summary>
-    public ReadOnlySpan<byte> Behind(ReadOnlySpan<byte> key) =>
+    public ReadOnlySpan<byte> EndOfRun(ReadOnlySpan<byte> key) =>
         DeadRuns.Find(Runs, key, out _, out _) is { } found ? found.Run.Upper : key;
 
     /// <summary>
@@ -147,7 +147,7 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
     private void Add(KeyRange run)
     {
         Used();
-        if (Behind(run.Lower).SequenceCompareTo(run.Upper) < 0) { Insert(run); }
+        if (EndOfRun(run.Lower).SequenceCompareTo(run.Upper) < 0) { Insert(run); }
     }
 
     // Puts split runs into fragments that no cursor needs, so a full index is cleared.

@@ -20,12 +20,12 @@ internal sealed class DeadRuns(KeyRange run, ulong priority, DeadRuns? left, Dea
     public static long BytesOf(KeyRange run) => (long)NodeBytes + run.Lower.Length + run.Upper.Length;
 
     /// <summary>Returns the run that contains the key. If there is none, returns null and the runs around it.</summary>
-    public static DeadRuns? Find(DeadRuns? tree, ReadOnlySpan<byte> key, out DeadRuns? before, out DeadRuns? behind)
+    public static DeadRuns? Find(DeadRuns? tree, ReadOnlySpan<byte> key, out DeadRuns? before, out DeadRuns? after)
     {
-        (before, behind) = (null, null);
+        (before, after) = (null, null);
         while (tree is not null)
         {
-            if (key.SequenceCompareTo(tree.Run.Lower) < 0) { (behind, tree) = (tree, tree._left); }
+            if (key.SequenceCompareTo(tree.Run.Lower) < 0) { (after, tree) = (tree, tree._left); }
             else if (key.SequenceCompareTo(tree.Run.Upper) >= 0) { (before, tree) = (tree, tree._right); }
             else { break; }
         }
@@ -34,15 +34,15 @@ internal sealed class DeadRuns(KeyRange run, ulong priority, DeadRuns? left, Dea
     }
 
     /// <summary>True if a run overlaps the range. An empty upper bound means no bound.</summary>
-    public bool Meet(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
-        Find(this, lower, out _, out DeadRuns? behind) is not null
-        || (behind is not null && (upper.IsEmpty || upper.SequenceCompareTo(behind.Run.Lower) > 0));
+    public bool Overlaps(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
+        Find(this, lower, out _, out DeadRuns? after) is not null
+        || (after is not null && (upper.IsEmpty || upper.SequenceCompareTo(after.Run.Lower) > 0));
 
     /// <summary>Adds a run, and merges it with the runs that it overlaps or touches.</summary>
     public static DeadRuns? With(DeadRuns? tree, KeyRange run, ulong priority)
     {
         if (run.Lower.AsSpan().SequenceCompareTo(run.Upper) >= 0) { return tree; }
-        (DeadRuns? before, DeadRuns? met, DeadRuns? behind) = Around(tree, run);
+        (DeadRuns? before, DeadRuns? met, DeadRuns? after) = Around(tree, run);
         if (met is not null)
         {
             (DeadRuns first, DeadRuns last) = (met, met);
@@ -53,21 +53,21 @@ internal sealed class DeadRuns(KeyRange run, ulong priority, DeadRuns? left, Dea
                 last.Run.Upper.AsSpan().SequenceCompareTo(run.Upper) > 0 ? last.Run.Upper : run.Upper);
         }
 
-        return Join(Join(before, new(run, priority, null, null)), behind);
+        return Join(Join(before, new(run, priority, null, null)), after);
     }
 
     /// <summary>Removes one of the tree's runs.</summary>
     public static DeadRuns? Without(DeadRuns tree, KeyRange run)
     {
-        (DeadRuns? before, _, DeadRuns? behind) = Around(tree, run);
-        return Join(before, behind);
+        (DeadRuns? before, _, DeadRuns? after) = Around(tree, run);
+        return Join(before, after);
     }
 
-    private static (DeadRuns? Before, DeadRuns? Met, DeadRuns? Behind) Around(DeadRuns? tree, KeyRange run)
+    private static (DeadRuns? Before, DeadRuns? Met, DeadRuns? EndOfRun) Around(DeadRuns? tree, KeyRange run)
     {
         (DeadRuns? before, DeadRuns? rest) = Split(tree, one => one.Upper.AsSpan().SequenceCompareTo(run.Lower) < 0);
-        (DeadRuns? met, DeadRuns? behind) = Split(rest, one => one.Lower.AsSpan().SequenceCompareTo(run.Upper) <= 0);
-        return (before, met, behind);
+        (DeadRuns? met, DeadRuns? after) = Split(rest, one => one.Lower.AsSpan().SequenceCompareTo(run.Upper) <= 0);
+        return (before, met, after);
     }
 
     private static (DeadRuns? Left, DeadRuns? Right) Split(DeadRuns? tree, Func<KeyRange, bool> goesLeft)
@@ -92,7 +92,7 @@ internal sealed class DeadRunCursor(DeadRuns runs) : SourceCursor
 {
     private bool _isBetween; // The last key lay between these two runs, and the next key probably does too.
     private DeadRuns? _before;
-    private DeadRuns? _behind;
+    private DeadRuns? _after;
 
     public override bool IsValid => false;
 
@@ -132,12 +132,12 @@ internal sealed class DeadRunCursor(DeadRuns runs) : SourceCursor
     {
         ReadOnlySpan<byte> key = older.Key;
         if (_isBetween && (_before is null || key.SequenceCompareTo(_before.Run.Upper) >= 0)
-            && (_behind is null || key.SequenceCompareTo(_behind.Run.Lower) < 0))
+            && (_after is null || key.SequenceCompareTo(_after.Run.Lower) < 0))
         {
             return false;
         }
 
-        DeadRuns? found = DeadRuns.Find(runs, key, out _before, out _behind);
+        DeadRuns? found = DeadRuns.Find(runs, key, out _before, out _after);
         _isBetween = found is null;
         if (found is null) { return false; }
         if (isForward) { older.Seek(found.Run.Upper); }

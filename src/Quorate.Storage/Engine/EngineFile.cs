@@ -31,7 +31,7 @@ internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
     // Verifies the file on disk, bypassing the cache. It starts at an opaque position (empty for the beginning), adds
     // the verified bytes to the counter, and stops at the limit. Returns the position at which to continue, or null at
     // the end.
-    public abstract byte[]? Check(byte[] from, long most, ref long bytes);
+    public abstract byte[]? Check(byte[] from, long limit, ref long bytes);
 
     // Called for a deleted file, whose blocks would otherwise stay until the cache is full.
     public abstract void DropCachedBlocks();
@@ -62,11 +62,11 @@ internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
         if (_isClosed) { return; }
         _isClosed = true;
         _file?.Dispose();
-        LetGo();
+        ReleaseHeld();
     }
 
     // Releases what the object holds besides the file handle.
-    protected virtual void LetGo()
+    protected virtual void ReleaseHeld()
     {
     }
 

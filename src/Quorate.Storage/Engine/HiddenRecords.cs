@@ -9,18 +9,18 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 internal static class HiddenRecords
 {
-    private const int MostFiles = 16; // Per compaction. Their remaining records fill only a few files.
+    private const int MaxFiles = 16; // Per compaction. Their remaining records fill only a few files.
 
     /// <summary>
     /// Returns adjacent files that are worth rewriting without their hidden records, if there are any.
     /// </summary>
     /// <param name="tables">All files.</param>
-    /// <param name="leastBytes">
+    /// <param name="minBytes">
     /// The minimum total size. A small shard is flushed to free the log, and would otherwise be rewritten each time.
     /// </param>
-    public static ImmutableArray<TableFile> Find(TableSet tables, long leastBytes)
+    public static ImmutableArray<TableFile> Find(TableSet tables, long minBytes)
     {
-        if (tables.RangeHull.IsEmpty || tables.BytesOf(TableSet.Bottom) < leastBytes) { return []; }
+        if (tables.RangeHull.IsEmpty || tables.BytesOf(TableSet.Bottom) < minBytes) { return []; }
         KeyRanges above = tables.Ranges[..^1].Aggregate(KeyRanges.None, static (all, ranges) => all.Union(ranges));
         var found = new List<TableFile>();
         foreach (TableFile table in tables.Levels[TableSet.Bottom])
@@ -28,18 +28,18 @@ internal static class HiddenRecords
             if (IsMostlyHidden(table, above)) { found.Add(table); }
             else if (AreWorthIt()) { break; }
             else { found.Clear(); }
-            if (found.Count == MostFiles) { break; }
+            if (found.Count == MaxFiles) { break; }
         }
 
         return AreWorthIt() ? [.. found] : [];
 
-        bool AreWorthIt() => found.Count == MostFiles || found.Sum(static table => table.Bytes) >= leastBytes;
+        bool AreWorthIt() => found.Count == MaxFiles || found.Sum(static table => table.Bytes) >= minBytes;
     }
 
     // Uses a sample, because there may be a million ranges. HiddenValues covers the tables that point into value files.
     private static bool IsMostlyHidden(TableFile table, KeyRanges above)
     {
-        if (!table.Values.IsEmpty || !above.Meet(table.Info.Smallest, table.Info.End)) { return false; }
+        if (!table.Values.IsEmpty || !above.Overlaps(table.Info.Smallest, table.Info.End)) { return false; }
         try
         {
             (int all, int hidden) = table.CountParts(above.Contains);

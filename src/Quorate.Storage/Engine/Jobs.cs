@@ -95,8 +95,8 @@ internal sealed class FlushJob : EngineJob
 /// <summary>Merges the inputs of a compaction into new files of its target level.</summary>
 internal sealed class CompactJob : EngineJob
 {
-    private const int LeastPart = 16; // A file ends at a gap only if it has a 16th of the target size.
-    private const int MostSpanned = 4; // A gap spans more than this many files of the level below.
+    private const int MinSizeDivisor = 16; // A file ends at a gap only if it has a 16th of the target size.
+    private const int MaxSpanned = 4; // A gap spans more than this many files of the level below.
 
     private readonly EngineContext _context;
     private readonly TableSet _tables;
@@ -138,7 +138,7 @@ internal sealed class CompactJob : EngineJob
         ImmutableArray<TableFile> below = Compaction.Below;
         try
         {
-            foreach (ValueFile file in Compaction.Inputs.SelectMany(static table => table.Values)) { Outputs.Know(file); }
+            foreach (ValueFile file in Compaction.Inputs.SelectMany(static table => table.Values)) { Outputs.AddSource(file); }
             for (cursor.SeekFirst(); cursor.IsValid; cursor.Next())
             {
                 Outputs.NoteSource(isLower: cursor.IsInOldest);
@@ -146,7 +146,7 @@ internal sealed class CompactJob : EngineJob
                 if (drop && Compaction.IsBottommost) { continue; }
 
                 // A filtered record becomes a tombstone, because omitting it could expose an older version.
-                long endAtBytes = IsBehindGap(cursor.Key, below) ? _context.Options.FileBytes / LeastPart : _context.Options.FileBytes;
+                long endAtBytes = IsAfterGap(cursor.Key, below) ? _context.Options.FileBytes / MinSizeDivisor : _context.Options.FileBytes;
                 Outputs.Add(cursor, drop, endAtBytes);
             }
 
@@ -167,12 +167,12 @@ internal sealed class CompactJob : EngineJob
 
     // True if many files of the level below lie between the previous key and this one, as between the two ends of a
     // queue. An output with both keys would later have to be compacted with all of those files.
-    private bool IsBehindGap(ReadOnlySpan<byte> key, ImmutableArray<TableFile> below)
+    private bool IsAfterGap(ReadOnlySpan<byte> key, ImmutableArray<TableFile> below)
     {
         if (_below == below.Length || key.SequenceCompareTo(below[_below].Info.End) < 0) { return false; }
         int before = _below;
         _below = TableSet.FirstNotBefore(below, key);
-        return _below - before > MostSpanned;
+        return _below - before > MaxSpanned;
     }
 
     private bool IsKept(MergingCursor record)

@@ -75,14 +75,14 @@ internal sealed class KeyRanges
     }
 
     // True if a range contains a key with the prefix.
-    public bool MeetPrefix(ReadOnlySpan<byte> prefix)
+    public bool OverlapsPrefix(ReadOnlySpan<byte> prefix)
     {
         int at = IsEmpty ? 0 : FirstEndingAfter(prefix);
         return at < _ranges.Length && Compaction.StartsAtOrBefore(_ranges[at].Lower, prefix);
     }
 
     // True if a range overlaps the given one. An empty upper bound means no bound.
-    public bool Meet(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
+    public bool Overlaps(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         int at = IsEmpty ? 0 : FirstEndingAfter(lower);
         return at < _ranges.Length && (upper.IsEmpty || _ranges[at].Lower.AsSpan().SequenceCompareTo(upper) < 0);

@@ -38,14 +38,14 @@ internal sealed class LevelShape
     public Int128 TargetOf(int level) => _targets[level];
 
     // The growth factor between levels, in thousandths. Integer arithmetic gives the same result on every machine.
-    private static Int128 FactorOf(long largest, long least, int steps)
+    private static Int128 FactorOf(long largest, long baseBytes, int steps)
     {
         Int128 low = 1000;
         Int128 high = MaxFactor * 1000;
         while (low < high)
         {
             Int128 middle = (low + high + 1) / 2;
-            Int128 size = least;
+            Int128 size = baseBytes;
             for (int i = 0; i < steps; i++) { size = size * middle / 1000; }
             if (size <= largest) { low = middle; }
             else { high = middle - 1; }

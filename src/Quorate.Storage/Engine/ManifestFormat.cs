@@ -169,11 +169,11 @@ internal static class ManifestFormat
 
     private static uint Checksum(ulong generation, long offset, ReadOnlySpan<byte> payload)
     {
-        Span<byte> place = stackalloc byte[20];
-        BinaryPrimitives.WriteUInt64LittleEndian(place, generation);
-        BinaryPrimitives.WriteInt64LittleEndian(place[8..], offset);
-        BinaryPrimitives.WriteInt32LittleEndian(place[16..], payload.Length);
-        return Crc32C.Append(Crc32C.Compute(place), payload);
+        Span<byte> location = stackalloc byte[20];
+        BinaryPrimitives.WriteUInt64LittleEndian(location, generation);
+        BinaryPrimitives.WriteInt64LittleEndian(location[8..], offset);
+        BinaryPrimitives.WriteInt32LittleEndian(location[16..], payload.Length);
+        return Crc32C.Append(Crc32C.Compute(location), payload);
     }
 
     private static void Pad(ByteWriter writer, int start)

@@ -20,7 +20,7 @@ internal sealed unsafe class MemTable : Shared
     private const int MaxStaged = 16; // Their index leaves fit into the L1 cache.
     private const int FirstSlabBytes = 1024; // A node may have thousands of empty memtables.
     private const int LargestSlabBytes = 1024 * 1024;
-    private const int LeastWords = 8;
+    private const int MinWords = 8;
     private const int FilterGrowth = 4;
     private const int KeysPerWord = 8; // The filter grows at this load, at which 5 % are false positives.
 
@@ -43,7 +43,7 @@ internal sealed unsafe class MemTable : Shared
     public MemTable(FilterPrefixLength? prefixLength = null, int expected = 0)
     {
         _prefixLength = prefixLength;
-        _filter = prefixLength is null ? [] : new ulong[LeastWords + (expected / KeysPerWord * 2)];
+        _filter = prefixLength is null ? [] : new ulong[MinWords + (expected / KeysPerWord * 2)];
         _head = Allocate(sizeof(Header));
         *(Header*)_head = default;
         _index = new(this, _head);
@@ -68,7 +68,7 @@ internal sealed unsafe class MemTable : Shared
     public long Descents => _index.Descents;
 
     // True if the filter is larger than an empty memtable needs.
-    public bool IsRoomy => _filter.Length > LeastWords;
+    public bool HasLargeFilter => _filter.Length > MinWords;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ReadOnlySpan<byte> Key(byte* node) => new(node + sizeof(Header), ((Header*)node)->KeyLength);
@@ -175,7 +175,7 @@ internal sealed unsafe class MemTable : Shared
     // True if a range deleted as of the sequence number contains a key with the prefix.
     public bool HasRangesIn(ReadOnlySpan<byte> prefix, ulong sequence)
     {
-        if (_deleted is not { } deleted || !deleted.Hull.MeetPrefix(prefix)) { return false; }
+        if (_deleted is not { } deleted || !deleted.Hull.OverlapsPrefix(prefix)) { return false; }
         byte* range = deleted.Ranges.RangeFrom(prefix, sequence);
         return range != null && Compaction.StartsAtOrBefore(Key(range), prefix);
     }
@@ -183,7 +183,7 @@ internal sealed unsafe class MemTable : Shared
     // True if such a range overlaps the bounds. An empty upper bound means no bound.
     public bool HasRangesWithin(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong sequence)
     {
-        if (_deleted is not { } deleted || !deleted.Hull.Meet(lower, upper)) { return false; }
+        if (_deleted is not { } deleted || !deleted.Hull.Overlaps(lower, upper)) { return false; }
         byte* range = deleted.Ranges.RangeFrom(lower, sequence);
         return range != null && (upper.IsEmpty || Key(range).SequenceCompareTo(upper) < 0);
     }
@@ -194,10 +194,10 @@ internal sealed unsafe class MemTable : Shared
 
     // Returns the node of that range, whose Key and Value are its lower and upper bounds. If there is none, returns
     // null and the neighboring ranges, which may be null too.
-    public byte* RangeOf(ReadOnlySpan<byte> key, ulong sequence, out byte* before, out byte* behind)
+    public byte* RangeOf(ReadOnlySpan<byte> key, ulong sequence, out byte* before, out byte* after)
     {
-        before = behind = null;
-        return _deleted is { } deleted ? deleted.Ranges.FindRange(key, sequence, out before, out behind) : null;
+        before = after = null;
+        return _deleted is { } deleted ? deleted.Ranges.FindRange(key, sequence, out before, out after) : null;
     }
 
     // All ranges that were deleted here.
@@ -369,9 +369,9 @@ internal sealed unsafe class MemTable : Shared
         return node;
     }
 
-    private void AddSlab(int atLeast)
+    private void AddSlab(int minBytes)
     {
-        int bytes = Math.Max(atLeast, _nextSlabBytes);
+        int bytes = Math.Max(minBytes, _nextSlabBytes);
         _free = (byte*)NativeMemory.AlignedAlloc((nuint)bytes, 8);
         _freeBytes = bytes;
         _slabs.Add((nint)_free);
@@ -380,11 +380,11 @@ internal sealed unsafe class MemTable : Shared
 
     // Searches a memtable of ranges, as RangeOf describes. The ranges are disjoint, so only the last visible one that
     // starts at or before the key can contain it.
-    private byte* FindRange(ReadOnlySpan<byte> key, ulong sequence, out byte* before, out byte* behind)
+    private byte* FindRange(ReadOnlySpan<byte> key, ulong sequence, out byte* before, out byte* after)
     {
         before = null;
-        behind = FirstFrom(key, sequence);
-        if (behind != null && Key(behind).SequenceEqual(key)) { return behind; }
+        after = FirstFrom(key, sequence);
+        if (after != null && Key(after).SequenceEqual(key)) { return after; }
         before = LastBefore(key, hasKey: true, sequence);
         return before != null && key.SequenceCompareTo(Value(before)) < 0 ? before : null;
     }
@@ -392,8 +392,8 @@ internal sealed unsafe class MemTable : Shared
     // Returns the range that contains the key, or else the next one.
     private byte* RangeFrom(ReadOnlySpan<byte> key, ulong sequence)
     {
-        byte* range = FindRange(key, sequence, out _, out byte* behind);
-        return range != null ? range : behind;
+        byte* range = FindRange(key, sequence, out _, out byte* after);
+        return range != null ? range : after;
     }
 
     private void FreeSlabs()
@@ -426,7 +426,7 @@ internal sealed unsafe class MemTableCursor(MemTable table, ulong sequence, bool
     private byte* _node;
     private bool _hasGap; // The last key lay between these two ranges, and the next key probably does too.
     private byte* _before;
-    private byte* _behind;
+    private byte* _after;
 
     public override bool IsValid => _node != null;
 
@@ -456,7 +456,7 @@ internal sealed unsafe class MemTableCursor(MemTable table, ulong sequence, bool
     {
         ReadOnlySpan<byte> key = older.Key;
         if (!hidesOlder || IsInGap(key)) { return false; }
-        byte* range = table.RangeOf(key, sequence, out _before, out _behind);
+        byte* range = table.RangeOf(key, sequence, out _before, out _after);
         _hasGap = range == null;
         if (_hasGap) { return false; }
         if (isForward) { older.Seek(MemTable.Value(range)); }
@@ -465,5 +465,5 @@ internal sealed unsafe class MemTableCursor(MemTable table, ulong sequence, bool
     }
 
     private bool IsInGap(ReadOnlySpan<byte> key) =>
-        _hasGap && (_before == null || MemTable.Value(_before).SequenceCompareTo(key) <= 0) && (_behind == null || key.SequenceCompareTo(MemTable.Key(_behind)) < 0);
+        _hasGap && (_before == null || MemTable.Value(_before).SequenceCompareTo(key) <= 0) && (_after == null || key.SequenceCompareTo(MemTable.Key(_after)) < 0);
 }

@@ -25,7 +25,7 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
 
     public override bool IsTombstone => sources[_current].IsTombstone;
 
-    public override ValuePlace Place => sources[_current].Place;
+    public override ValuePointer Pointer => sources[_current].Pointer;
 
     public override ValueHead Head => sources[_current].Head;
 

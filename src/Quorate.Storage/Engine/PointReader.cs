@@ -13,8 +13,8 @@ namespace Quorate.Storage.Engine;
 /// </remarks>
 internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
 {
-    private const int MostHeld = 32;
-    private const int MostComing = 64;
+    private const int MaxHeld = 32;
+    private const int MaxPrefetched = 64;
     private const int MaxSkips = 4; // Tombstones that TryGetFirst skips before it opens a cursor.
     private const int MaxDemand = 64;
 
@@ -22,23 +22,23 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
     private readonly ByteWriter _best = new();
     private readonly ByteWriter _from = new();
     private readonly Copies _copies = new();
-    private readonly Block[] _held = new Block[MostHeld];
+    private readonly Block[] _held = new Block[MaxHeld];
     private int _heldCount;
-    private TableFile? _apart; // The table of the last record found, if its value is separated and not read yet.
-    private ValuePlace _place;
+    private TableFile? _separatedIn; // The table of the last record found, if its value is separated and not read yet.
+    private ValuePointer _pointer;
     private readonly ByteWriter _headKey = new(); // The key of the last lookup, if it returned only a head.
     private (ReadState? State, ulong Sequence) _headOf; // What that lookup read from.
     private int _demand = MaxDemand; // Above 0 while callers ask for at least a quarter of the separated values.
-    private readonly ulong[] _coming = new ulong[MostComing]; // The hashes of keys that were prefetched.
-    private int _comingCount;
+    private readonly ulong[] _prefetched = new ulong[MaxPrefetched]; // The hashes of keys that were prefetched.
+    private int _prefetchedCount;
 
     // Invalidates all values that the reader has returned.
     public void Release()
     {
         _cursor.Release();
-        (_apart, _headOf) = (null, default);
+        (_separatedIn, _headOf) = (null, default);
         _copies.Clear();
-        _comingCount = 0;
+        _prefetchedCount = 0;
         foreach (Block block in _held.AsSpan(0, _heldCount)) { block.Release(); }
         _held.AsSpan(0, _heldCount).Clear();
         _heldCount = 0;
@@ -46,10 +46,10 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
 
     public void Prefetch(RecordCache records, ReadOnlySpan<byte> key)
     {
-        if (_comingCount == MostComing) { return; }
+        if (_prefetchedCount == MaxPrefetched) { return; }
         ulong hash = RecordCache.HashOf(key);
-        records.PrefetchPlaces(hash);
-        _coming[_comingCount++] = hash;
+        records.PrefetchBucket(hash);
+        _prefetched[_prefetchedCount++] = hash;
     }
 
     public bool TryGet(
@@ -63,7 +63,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
             if (head.IsWhole) { return isThere; }
         }
 
-        value = ReadApart();
+        value = ReadSeparated();
         records?.Add(RecordCache.HashOf(key), sequence, key, value);
         return true;
     }
@@ -73,13 +73,13 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
         ReadState state, ulong sequence, RecordCache? records, ReadOnlySpan<byte> key, out ValueHead head)
     {
         counter?.Add(1);
-        (_apart, _headOf) = (null, default);
+        (_separatedIn, _headOf) = (null, default);
         ulong hash = 0;
         if (records is not null)
         {
             // The buckets that Prefetch requested have arrived by now, so the records can be prefetched.
-            foreach (ulong coming in _coming.AsSpan(0, _comingCount)) { records.PrefetchRecord(coming); }
-            _comingCount = 0;
+            foreach (ulong next in _prefetched.AsSpan(0, _prefetchedCount)) { records.PrefetchRecord(next); }
+            _prefetchedCount = 0;
             hash = RecordCache.HashOf(key);
             if (records.TryGet(hash, sequence, key, _copies, out ReadOnlySpan<byte> cached))
             {
@@ -102,7 +102,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
     }
 
     // Returns the whole value for the head that was found last.
-    public ReadOnlySpan<byte> Complete(ValueHead head) => head.IsWhole ? head.Bytes : ReadApart();
+    public ReadOnlySpan<byte> Complete(ValueHead head) => head.IsWhole ? head.Bytes : ReadSeparated();
 
     private bool TryFind(ReadState state, ulong sequence, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
@@ -176,17 +176,17 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
     private void PrefetchValue(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from)
     {
         _cursor.Seek(from);
-        if (_cursor.IsValid && _cursor.Key.StartsWith(prefix) && _cursor.Place is { IsLarge: true } place)
+        if (_cursor.IsValid && _cursor.Key.StartsWith(prefix) && _cursor.Pointer is { IsLarge: true } pointer)
         {
-            _cursor.Table.FileOf(place).Prefetch(place);
+            _cursor.Table.FileOf(pointer).Prefetch(pointer);
         }
     }
 
     private ValueHead HeadOf(ReadOnlySpan<byte> found)
     {
-        if (_apart is null) { return new(found); }
+        if (_separatedIn is null) { return new(found); }
         _demand = Math.Max(-MaxDemand, _demand - 1);
-        return new(found, _place.ValueLength);
+        return new(found, _pointer.ValueLength);
     }
 
     private static unsafe bool TryFindInMemory(
@@ -253,26 +253,26 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
     // Returns the cursor's value, or its head, in memory that stays valid until Release.
     private ReadOnlySpan<byte> HeldValue()
     {
-        _apart = _cursor.IsElsewhere ? _cursor.Table : null;
+        _separatedIn = _cursor.IsSeparated ? _cursor.Table : null;
         ReadOnlySpan<byte> value;
-        if (_apart is null) { value = _cursor.Value; }
-        else { _place = _cursor.ReadPointer(out value); }
+        if (_separatedIn is null) { value = _cursor.Value; }
+        else { _pointer = _cursor.ReadPointer(out value); }
         Block block = _cursor.Block;
         if (value.IsEmpty || _held.AsSpan(0, _heldCount).Contains(block)) { return value; }
-        if (_heldCount == MostHeld) { return ByteArrays.Copy(value); }
+        if (_heldCount == MaxHeld) { return ByteArrays.Copy(value); }
         block.Acquire();
         _held[_heldCount++] = block;
         return value;
     }
 
-    private ReadOnlySpan<byte> ReadApart()
+    private ReadOnlySpan<byte> ReadSeparated()
     {
-        ValueFile file = _apart!.FileOf(_place);
-        Block block = file.FindCached(_place) ?? file.Load(_place);
+        ValueFile file = _separatedIn!.FileOf(_pointer);
+        Block block = file.FindCached(_pointer) ?? file.Load(_pointer);
         _demand = Math.Min(MaxDemand, _demand + 4);
-        (_apart, _headOf) = (null, default);
+        (_separatedIn, _headOf) = (null, default);
         ReadOnlySpan<byte> value = block.Span[ValueFormat.PrefixBytes..];
-        if (_heldCount < MostHeld)
+        if (_heldCount < MaxHeld)
         {
             _held[_heldCount++] = block;
             return value;
@@ -294,7 +294,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
         key = default;
         value = default;
         isTombstone = false;
-        _apart = null;
+        _separatedIn = null;
         ulong hash = BloomFilter.Hash(prefix);
         foreach (MemTable table in state.MemTables)
         {
@@ -348,15 +348,15 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
 /// <summary>Pools of point readers and views, so that a point read allocates nothing.</summary>
 internal sealed class PointReaders(EngineContext context)
 {
-    private const int MostKept = 32; // More than the number of threads that read at once.
-    private const int MostKeptViews = 1024; // Many views may be queued for reading, and a pooled one is small.
+    private const int MaxKept = 32; // More than the number of threads that read at once.
+    private const int MaxKeptViews = 1024; // Many views may be queued for reading, and a pooled one is small.
 
     private readonly Stack<PointReader> _free = new();
     private readonly Stack<ReadView> _freeViews = new();
     private readonly object _gate = new();
 
     /// <summary>The approximate number of lookups by views without a record cache.</summary>
-    public int Looks { get; set; }
+    public int Lookups { get; set; }
 
     public ReadCounter? Counter { get; } = context.Options.Counter;
 
@@ -364,7 +364,7 @@ internal sealed class PointReaders(EngineContext context)
 
     public PublishHistory Publishes => context.Publishes;
 
-    public bool ReadsDisk => context.Cache.IsThirsty && context.Files.ReadsWait;
+    public bool ReadsDisk => context.Cache.MissesOften && context.Files.ReadsWait;
 
     /// <summary>Empties the pools of an idle engine.</summary>
     public void Rest()
@@ -393,7 +393,7 @@ internal sealed class PointReaders(EngineContext context)
         reader.Release();
         using (Exclusive.Enter(_gate))
         {
-            if (_free.Count < MostKept) { _free.Push(reader); }
+            if (_free.Count < MaxKept) { _free.Push(reader); }
         }
     }
 
@@ -412,7 +412,7 @@ internal sealed class PointReaders(EngineContext context)
     {
         using (Exclusive.Enter(_gate))
         {
-            if (_freeViews.Count < MostKeptViews) { _freeViews.Push(view); }
+            if (_freeViews.Count < MaxKeptViews) { _freeViews.Push(view); }
         }
     }
 }

@@ -44,7 +44,7 @@ internal sealed class PurgeJob(
             using var judge = new GarbageJudge(view, table, run, hidden, context.Keys);
             Outputs.Ranges = table.Ranges.Where(range => OlderMayHold(tables, run, range));
             IEnumerable<TableFile> sources = level == 0 ? tables.Levels[0] : [table];
-            foreach (ValueFile file in sources.SelectMany(static source => source.Values)) { Outputs.Know(file); }
+            foreach (ValueFile file in sources.SelectMany(static source => source.Values)) { Outputs.AddSource(file); }
             int range = 0;
             newer.Seek(table.Info.Smallest);
             judge.Begin(table.Info.Smallest);

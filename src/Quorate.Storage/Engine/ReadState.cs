@@ -60,10 +60,10 @@ internal sealed class ReadState : Shared
             if (table.HasRangesIn(prefix, sequence)) { return true; }
         }
 
-        if (!Tables.RangeHull.MeetPrefix(prefix)) { return false; }
+        if (!Tables.RangeHull.OverlapsPrefix(prefix)) { return false; }
         foreach (KeyRanges ranges in Tables.Ranges)
         {
-            if (ranges.MeetPrefix(prefix)) { return true; }
+            if (ranges.OverlapsPrefix(prefix)) { return true; }
         }
 
         return false;
@@ -87,7 +87,7 @@ internal sealed class ReadState : Shared
 
         for (int run = 0; MemTables.Length + run < sources.Length; run++)
         {
-            KeyRanges deleted = Tables.Ranges[run].Meet(lower, upper) ? Tables.Ranges[run] : KeyRanges.None;
+            KeyRanges deleted = Tables.Ranges[run].Overlaps(lower, upper) ? Tables.Ranges[run] : KeyRanges.None;
             sources[MemTables.Length + run] = skipped is null
                 ? new LevelCursor(Tables.Runs[run], use, deleted)
                 : new SkippingCursor(Tables.Runs[run], use, deleted, skipped);
@@ -127,13 +127,13 @@ internal sealed class ReadView(PointReaders readers) : IReadView
 
     public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
-        if (_records is null) { readers.Looks++; }
+        if (_records is null) { readers.Lookups++; }
         return Reader.TryGet(State, _sequence, _records, key, out value);
     }
 
     public bool TryGetHead(ReadOnlySpan<byte> key, out ValueHead head)
     {
-        if (_records is null) { readers.Looks++; }
+        if (_records is null) { readers.Lookups++; }
         return Reader.TryGetHead(State, _sequence, _records, key, out head);
     }
 

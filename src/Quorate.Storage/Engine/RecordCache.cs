@@ -18,7 +18,7 @@ namespace Quorate.Storage.Engine;
 /// </remarks>
 internal sealed class RecordCache
 {
-    public const long LeastBytes = 1024 * 1024;
+    public const long MinBytes = 1024 * 1024;
 
     private const int PartCount = 16; // Reduces lock contention.
     private const int LineBytes = 64; // A CPU cache line.
@@ -26,8 +26,8 @@ internal sealed class RecordCache
 
     // Ring bytes per slot. The slots outnumber the records about two to one, so overwritten records are remembered for
     // a while.
-    private const int BytesOfPlace = 64;
-    private const int BytesOfMark = 256; // Ring bytes per mark. The marks should stay in the CPU cache.
+    private const int BytesPerSlot = 64;
+    private const int BytesPerMark = 256; // Ring bytes per mark. The marks should stay in the CPU cache.
     private const int StartBytes = 4; // The leading bytes of a key, which identify the type of row.
 
     private readonly Part[] _parts = new Part[PartCount];
@@ -41,7 +41,7 @@ internal sealed class RecordCache
     {
         Bytes = bytes;
         _since = sequence;
-        _written = new ulong[bytes / BytesOfMark];
+        _written = new ulong[bytes / BytesPerMark];
         for (int i = 0; i < PartCount; i++) { _parts[i] = new Part((int)(bytes / PartCount)); }
     }
 
@@ -50,11 +50,11 @@ internal sealed class RecordCache
 
     /// <summary>Returns the counters and resets them.</summary>
     /// <returns>The lookups, the misses that twice the memory would have avoided, and the records added.</returns>
-    public (int Looks, int Regrets, int Added) TakeCounts()
+    public (int Lookups, int Avoidable, int Added) TakeCounts()
     {
-        (int looks, int regrets, int added) = (0, 0, 0);
-        foreach (Part part in _parts) { part.TakeCounts(ref looks, ref regrets, ref added); }
-        return (looks, regrets, added);
+        (int lookups, int avoidable, int added) = (0, 0, 0);
+        foreach (Part part in _parts) { part.TakeCounts(ref lookups, ref avoidable, ref added); }
+        return (lookups, avoidable, added);
     }
 
     /// <summary>Invalidates a key that the owner is about to write.</summary>
@@ -103,7 +103,7 @@ internal sealed class RecordCache
     public void Add(ulong hash, ulong sequence, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         Part part = _parts[hash >> 60];
-        if (key.Length + value.Length > part.MostRecordBytes) { return; }
+        if (key.Length + value.Length > part.MaxRecordBytes) { return; }
         using (Exclusive.Enter(part))
         {
             if (LastWrite(hash, key) <= sequence) { part.Add(hash, key, value, sequence); }
@@ -111,12 +111,12 @@ internal sealed class RecordCache
     }
 
     /// <summary>Prefetches a key's mark and bucket into the CPU cache.</summary>
-    public void PrefetchPlaces(ulong hash)
+    public void PrefetchBucket(ulong hash)
     {
         Prefetch(ref _written[MarkOf(hash)]);
-        Span<ulong> places = _parts[hash >> 60].PlacesOf(hash);
-        Prefetch(ref places[0]);
-        Prefetch(ref places[^1]); // An array is not aligned to cache lines.
+        Span<ulong> slots = _parts[hash >> 60].BucketOf(hash);
+        Prefetch(ref slots[0]);
+        Prefetch(ref slots[^1]); // An array is not aligned to cache lines.
     }
 
     /// <summary>
@@ -161,42 +161,42 @@ internal sealed class RecordCache
         private const int SectorsPerLap = 16;
 
         private readonly byte[] _ring = ByteArrays.AllocateUninitialized(bytes); // Unwritten pages take no memory.
-        private readonly ulong[] _places = new ulong[bytes / BytesOfPlace];
+        private readonly ulong[] _slots = new ulong[bytes / BytesPerSlot];
         private readonly ulong[] _lastReads = new ulong[4 * SectorsPerLap]; // By sector: no record there is newer.
         private long _end = 8; // The position of the next record. 0 means an empty slot.
-        private int _looks;
-        private int _regrets;
+        private int _lookups;
+        private int _avoidable;
         private int _added;
 
-        public int MostRecordBytes { get; } = Math.Min(2048, bytes / 4);
+        public int MaxRecordBytes { get; } = Math.Min(2048, bytes / 4);
 
-        public void TakeCounts(ref int looks, ref int regrets, ref int added)
+        public void TakeCounts(ref int lookups, ref int avoidable, ref int added)
         {
             using (Exclusive.Enter(this))
             {
-                looks += _looks;
-                regrets += _regrets;
+                lookups += _lookups;
+                avoidable += _avoidable;
                 added += _added;
-                (_looks, _regrets, _added) = (0, 0, 0);
+                (_lookups, _avoidable, _added) = (0, 0, 0);
             }
         }
 
         public bool TryFind(
             ulong hash, ReadOnlySpan<byte> key, ulong written, out ulong readAt, out ReadOnlySpan<byte> value)
         {
-            _looks++;
+            _lookups++;
             ulong tag = TagOf(hash);
-            foreach (ulong place in PlacesOf(hash))
+            foreach (ulong slot in BucketOf(hash))
             {
-                if (place >> TagShift != tag || place == 0) { continue; }
-                if (!IsThere(place))
+                if (slot >> TagShift != tag || slot == 0) { continue; }
+                if (!IsThere(slot))
                 {
                     // A larger ring would not have helped if the key was written after the record was read.
-                    if (written <= LastReadIn((long)((place & AtMask) << 3))) { _regrets++; }
+                    if (written <= LastReadIn((long)((slot & AtMask) << 3))) { _avoidable++; }
                     break;
                 }
 
-                ReadOnlySpan<byte> record = _ring.AsSpan(OffsetOf(place));
+                ReadOnlySpan<byte> record = _ring.AsSpan(OffsetOf(slot));
                 Head head = MemoryMarshal.Read<Head>(record);
                 if (head.KeyLength != key.Length || !record.Slice(Head.Bytes, head.KeyLength).SequenceEqual(key)) { continue; }
                 readAt = head.ReadAt;
@@ -212,22 +212,22 @@ internal sealed class RecordCache
         public ReadOnlySpan<byte> RecordOf(ulong hash)
         {
             ulong tag = TagOf(hash);
-            foreach (ulong place in PlacesOf(hash))
+            foreach (ulong slot in BucketOf(hash))
             {
-                if (place >> TagShift == tag) { return _ring.AsSpan(OffsetOf(place)); }
+                if (slot >> TagShift == tag) { return _ring.AsSpan(OffsetOf(slot)); }
             }
 
             return default;
         }
 
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        public Span<ulong> PlacesOf(ulong hash) => _places.AsSpan((int)(hash & (ulong)((_places.Length / Ways) - 1)) * Ways, Ways);
+        public Span<ulong> BucketOf(ulong hash) => _slots.AsSpan((int)(hash & (ulong)((_slots.Length / Ways) - 1)) * Ways, Ways);
 
         public void Add(ulong hash, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, ulong readAt)
         {
             if ((ulong)_end >> 3 > AtMask) // The position overflows after terabytes.
             {
-                Array.Clear(_places);
+                Array.Clear(_slots);
                 _end = 8;
             }
 
@@ -246,20 +246,20 @@ internal sealed class RecordCache
 
             // Reuse the key's slot, or else that of the oldest record.
             ulong tag = TagOf(hash);
-            Span<ulong> places = PlacesOf(hash);
+            Span<ulong> slots = BucketOf(hash);
             int at = 0;
-            for (int i = 0; i < places.Length; i++)
+            for (int i = 0; i < slots.Length; i++)
             {
-                if (places[i] >> TagShift == tag)
+                if (slots[i] >> TagShift == tag)
                 {
                     at = i;
                     break;
                 }
 
-                if ((places[i] & AtMask) < (places[at] & AtMask)) { at = i; }
+                if ((slots[i] & AtMask) < (slots[at] & AtMask)) { at = i; }
             }
 
-            places[at] = (tag << TagShift) | ((ulong)_end >> 3);
+            slots[at] = (tag << TagShift) | ((ulong)_end >> 3);
             ref ulong lastRead = ref LastReadIn(_end);
             lastRead = Math.Max(lastRead, readAt);
             _end += length;
@@ -271,10 +271,10 @@ internal sealed class RecordCache
         private ref ulong LastReadIn(long position) =>
             ref _lastReads[position / (_ring.Length / SectorsPerLap) % _lastReads.Length];
 
-        private bool IsThere(ulong place) => (long)((place & AtMask) << 3) + _ring.Length >= _end;
+        private bool IsThere(ulong slot) => (long)((slot & AtMask) << 3) + _ring.Length >= _end;
 
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        private int OffsetOf(ulong place) => (int)((long)((place & AtMask) << 3) & (_ring.Length - 1));
+        private int OffsetOf(ulong slot) => (int)((long)((slot & AtMask) << 3) & (_ring.Length - 1));
     }
 
     private struct Head

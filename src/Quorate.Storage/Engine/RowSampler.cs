@@ -83,7 +83,7 @@ public static class RowSampler
             long stored = cursor.Block.StoredLength;
             for (long own = bytes; cursor.IsValid; cursor.NextInBlock(), own = 0)
             {
-                long weight = own + (cursor.Place.Length * bytes / stored);
+                long weight = own + (cursor.Pointer.Length * bytes / stored);
                 if (weight > 0 && !hidden.Contains(cursor.Key)) { weigh(cursor.Key, weight); }
             }
         }

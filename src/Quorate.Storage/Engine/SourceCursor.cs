@@ -19,7 +19,7 @@ internal abstract class SourceCursor
     public abstract bool IsTombstone { get; }
 
     // The pointer to a separated value, or the default. Getting it does not read the value file.
-    public virtual ValuePlace Place => default;
+    public virtual ValuePointer Pointer => default;
 
     public virtual ValueHead Head => new(Value);
 

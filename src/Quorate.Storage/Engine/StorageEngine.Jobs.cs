@@ -35,7 +35,7 @@ public sealed partial class StorageEngine
     private bool _isFlushing;    // Set from the start of the job until its edit is installed, like _isCompacting.
     private bool _isCompacting;
     private bool _wasPurgeLast;
-    private bool _isManifestOut;
+    private bool _isEditing;
     private bool _hasEditFailed;
     private bool _isCleaning;
 
@@ -218,7 +218,7 @@ public sealed partial class StorageEngine
             _reclaimAfter = null;
         }
 
-        if (Sink() || DropHidden() || PurgesGoFirst) { return null; }
+        if (MoveLevelsDown() || DropHidden() || PurgesGoFirst) { return null; }
         Compaction? compaction = _compactAllRequested ? CompactionPicker.PickAll(_tables)
             : _settled == _tables ? null
             : CompactionPicker.Pick(_tables, _context.Options);
@@ -237,8 +237,8 @@ public sealed partial class StorageEngine
 
         // Outputs in level 0 need lower numbers than the file of a running flush.
         ulong reserved = (ulong)compaction.NumbersNeeded(_context.Options);
-        bool isBehindFlush = compaction.ToLevel == 0 && _isFlushing;
-        if (isBehindFlush && _level0End - _level0Next < reserved) { return null; }
+        bool isDuringFlush = compaction.ToLevel == 0 && _isFlushing;
+        if (isDuringFlush && _level0End - _level0Next < reserved) { return null; }
         ICompactionFilter? filter;
         using (ReadView flushed = OpenFlushed())
         {
@@ -246,7 +246,7 @@ public sealed partial class StorageEngine
         }
 
         (_isCompacting, _wasPurgeLast) = (true, false);
-        if (compaction.IsMove && filter is null && !isRewrite && !compaction.HasIdleDeletions)
+        if (compaction.IsMove && filter is null && !isRewrite && !compaction.HasObsoleteDeletions)
         {
             Probes.FileMoved.Hit();
             _pending.Add(new TableChange(compaction.Inputs, [(compaction.ToLevel, compaction.Inputs[0])]));
@@ -255,7 +255,7 @@ public sealed partial class StorageEngine
 
         _compactAllRequested = false;
         if (compaction.ToLevel == 0) { Probes.MergedWithinLevel0.Hit(); }
-        ref ulong next = ref (isBehindFlush ? ref _level0Next : ref _nextFile);
+        ref ulong next = ref (isDuringFlush ? ref _level0Next : ref _nextFile);
         var job = new CompactJob(JobContext, _tables, compaction, filter, next, (int)reserved)
         {
             DamagedValueFiles = _reclaimer.DamagedValueFiles,
@@ -269,7 +269,7 @@ public sealed partial class StorageEngine
     // The bottom level determines the sizes of the others, but it can be empty: an older build filled the levels from
     // the top, and a compaction may drop all its records. This moves all levels below 0 down, without rewriting them,
     // until the bottom has files.
-    private bool Sink()
+    private bool MoveLevelsDown()
     {
         int by = 0;
         while (by < TableSet.Bottom && _tables.Levels[TableSet.Bottom - by].IsEmpty) { by++; }
@@ -327,12 +327,12 @@ public sealed partial class StorageEngine
         if (next is not { } purge) { return null; }
 
         // An output in level 0 needs a lower number than the file of a running flush.
-        bool isBehindFlush = purge.Level == 0 && _isFlushing;
-        if (isBehindFlush && _level0Next == _level0End) { return null; }
+        bool isDuringFlush = purge.Level == 0 && _isFlushing;
+        if (isDuringFlush && _level0Next == _level0End) { return null; }
         (_isCompacting, _wasPurgeLast) = (true, true);
-        int reserved = isBehindFlush ? 1 : 1 + (int)(purge.Table.ValueBytes / _context.Options.FileBytes);
-        ulong number = isBehindFlush ? _level0Next++ : _nextFile;
-        if (!isBehindFlush) { _nextFile += (ulong)reserved; }
+        int reserved = isDuringFlush ? 1 : 1 + (int)(purge.Table.ValueBytes / _context.Options.FileBytes);
+        ulong number = isDuringFlush ? _level0Next++ : _nextFile;
+        if (!isDuringFlush) { _nextFile += (ulong)reserved; }
         if (purge.Level == 0 && _reclaimLevel == 0) { _reclaimBefore = Math.Max(_reclaimBefore, number + 1); }
         return new(JobContext, OpenFlushed(), purge.Table, purge.Level, purge.Evacuated, number, reserved);
     }
@@ -341,8 +341,8 @@ public sealed partial class StorageEngine
 
     private ManifestJob? NextManifest()
     {
-        if (_isManifestOut || _pending.Count == 0) { return null; }
-        _isManifestOut = true;
+        if (_isEditing || _pending.Count == 0) { return null; }
+        _isEditing = true;
 
         // A failed edit may be on the disk already, so it must become durable before edits stay in memory.
         List<TableChange> taken = _pending[..(_hasEditFailed && _spilled.Count > 0 ? 1 : _pending.Count)];
@@ -422,7 +422,7 @@ public sealed partial class StorageEngine
     private void CompleteManifest(ManifestJob job, bool failed)
     {
         TableChange change = job.Change;
-        (_isManifestOut, _hasEditFailed) = (false, failed);
+        (_isEditing, _hasEditFailed) = (false, failed);
         if (_isDisposed)
         {
             change.ReleaseAdded();

@@ -3,46 +3,46 @@ namespace Quorate.Storage.Engine;
 // Sizes the record cache, whose memory comes out of the block cache's budget.
 public sealed partial class StorageEngine
 {
-    private const int LeastLooks = 1000; // Lookups between two decisions about the size.
-    private const int WorthIt = 64;      // The cache grows if more than one lookup in this many was an avoidable miss.
-    private const int MostIdle = 1000;   // Calls of Adapt without a decision, after which the cache is freed.
+    private const int MinLookups = 1000; // Lookups between two decisions about the size.
+    private const int LookupsPerMiss = 64; // The cache grows above one avoidable miss in this many lookups.
+    private const int MaxIdle = 1000;   // Calls of Adapt without a decision, after which the cache is freed.
 
     private RecordCache? _records; // Changed under the gate.
-    private (int Looks, int Regrets, int Added) _asked; // Since the last decision.
+    private (int Lookups, int Avoidable, int Added) _counts; // Since the last decision.
     private int _idle; // Calls of Adapt since the last decision.
 
     /// <summary>
     /// Grows the record cache if it is too small, and frees it if it is unused. The owner calls it several times a
     /// second.
     /// </summary>
-    /// <param name="least">
+    /// <param name="minBytes">
     /// The size of a cache to create regardless of demand, so that short simulated runs use one too.
     /// </param>
-    public void Adapt(long least = 0)
+    public void Adapt(long minBytes = 0)
     {
-        if (_records is null && least > 0) { KeepRecords(least); }
-        (int looks, int regrets, int added) = _records?.TakeCounts() ?? (_readers.Looks, 0, 0);
-        _readers.Looks = 0;
-        _asked = (_asked.Looks + looks, _asked.Regrets + regrets, _asked.Added + added);
-        if (_asked.Looks < LeastLooks)
+        if (_records is null && minBytes > 0) { KeepRecords(minBytes); }
+        (int lookups, int avoidable, int added) = _records?.TakeCounts() ?? (_readers.Lookups, 0, 0);
+        _readers.Lookups = 0;
+        _counts = (_counts.Lookups + lookups, _counts.Avoidable + avoidable, _counts.Added + added);
+        if (_counts.Lookups < MinLookups)
         {
-            if (++_idle >= MostIdle) { ForgetRecords(); }
+            if (++_idle >= MaxIdle) { ForgetRecords(); }
             return;
         }
 
-        bool isTooSmall = _records is null || _asked.Regrets > _asked.Looks / WorthIt;
-        bool missesMost = _asked.Added > _asked.Looks / 2;
-        (_asked, _idle) = (default, 0);
+        bool isTooSmall = _records is null || _counts.Avoidable > _counts.Lookups / LookupsPerMiss;
+        bool missesMost = _counts.Added > _counts.Lookups / 2;
+        (_counts, _idle) = (default, 0);
         if (!isTooSmall) { return; }
 
         // A new cache starts empty, so a size that would still be too small is skipped.
-        if (_records is null) { KeepRecords(RecordCache.LeastBytes); }
+        if (_records is null) { KeepRecords(RecordCache.MinBytes); }
         else if (!missesMost || !KeepRecords(_records.Bytes * 4)) { KeepRecords(_records.Bytes * 2); }
     }
 
     private void ForgetRecords()
     {
-        (_asked, _idle) = (default, 0);
+        (_counts, _idle) = (default, 0);
         if (_records is not null) { KeepRecords(0); }
     }
 

@@ -20,7 +20,7 @@ public sealed partial class StorageEngine
         _reader.Release();
         _readers.Rest();
         _context.Publishes.Rest();
-        if (_active is { Count: 0, IsRoomy: true })
+        if (_active is { Count: 0, HasLargeFilter: true })
         {
             MemTable before = _active;
             _active = new(_context.Keys.FilterPrefixLength) { After = _sequence };
@@ -28,7 +28,7 @@ public sealed partial class StorageEngine
             before.Release();
         }
 
-        bool hasWork = _isFlushing || _isCompacting || _isManifestOut || _isCleaning || _isScrubbing || _waiting.Count + _pending.Count > 0;
+        bool hasWork = _isFlushing || _isCompacting || _isEditing || _isCleaning || _isScrubbing || _waiting.Count + _pending.Count > 0;
         return !hasWork && CloseFiles();
     }
 

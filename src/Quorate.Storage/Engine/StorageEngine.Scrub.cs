@@ -58,7 +58,7 @@ public sealed partial class StorageEngine
 internal sealed class ScrubJob : EngineJob
 {
     private readonly byte[] _from;
-    private readonly long _most;
+    private readonly long _maxBytes;
     private long _bytes;
 
     public ScrubJob(EngineFile file, byte[] from, long bytes)
@@ -66,7 +66,7 @@ internal sealed class ScrubJob : EngineJob
         file.Acquire();
         File = file;
         _from = from;
-        _most = bytes;
+        _maxBytes = bytes;
     }
 
     public override string Name => "scrub";
@@ -82,7 +82,7 @@ internal sealed class ScrubJob : EngineJob
     public override void Run()
     {
         if (_from.Length == 0) { File.CheckName(); }
-        Next = File.Check(_from, _most, ref _bytes);
+        Next = File.Check(_from, _maxBytes, ref _bytes);
     }
 
     internal override void ReleaseInputs() => File.Release();

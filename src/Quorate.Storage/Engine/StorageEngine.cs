@@ -205,7 +205,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     {
         Invariant.Holds(upper.Length > 0, $"a range without an end");
         if (lower.IsEmpty) { lower = [0]; } // The smallest valid key.
-        ReadOnlySpan<byte> from = _dead.Behind(lower); // An owner may trim a queue from its very first key each time.
+        ReadOnlySpan<byte> from = _dead.EndOfRun(lower); // An owner may trim a queue from its very first key each time.
         if (from.SequenceCompareTo(upper) >= 0) { return; }
         _records?.WrittenRange(from, upper, _sequence + 1);
         _reclaimer.NoteGarbage();

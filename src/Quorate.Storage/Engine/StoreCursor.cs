@@ -26,7 +26,7 @@ internal sealed class StoreCursor : ICursor
         _upper = upper.ToArray();
         (_dead, _sequence, _counter) = (dead, sequence, counter);
         DeadRuns? known = dead.Index?.RunsFor(dead, sequence);
-        DeadRuns? runs = known?.Meet(lower, upper) == true ? known : null;
+        DeadRuns? runs = known?.Overlaps(lower, upper) == true ? known : null;
         if (runs is not null) { dead.Index?.Used(); }
         _merged = state.OpenCursor(sequence, lower, upper, runs, use, skipped);
         state.Acquire();

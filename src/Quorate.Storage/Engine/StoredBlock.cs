@@ -14,11 +14,11 @@ internal static class StoredBlock
 {
     public const int ChecksumBytes = sizeof(uint);
     public const byte Raw = 0;
-    public const byte Packed = 1;
-    public const long MostOfOneByte = 255; // The maximum compression ratio of LZ4.
+    public const byte Compressed = 1;
+    public const long MaxRatio = 255; // The maximum compression ratio of LZ4.
 
-    private const int LeastSaved = 8; // Decompression is worth its time only if the block shrinks by an eighth.
-    private const int MostLengthBytes = 5;
+    private const int MinSavingDivisor = 8; // Decompression is worth its time only if the block shrinks by an eighth.
+    private const int MaxLengthBytes = 5;
 
     /// <summary>Returns the size on disk, including the trailer, for a handle's length.</summary>
     public static int BytesOf(uint version, int length) => checked(length + (version == TableFormat.PlainVersion ? 0 : 1) + ChecksumBytes);
@@ -42,7 +42,7 @@ internal static class StoredBlock
         return kind switch
         {
             Raw => null,
-            Packed => Unpack(ref block, pool),
+            Compressed => Decompress(ref block, pool),
             _ => $"is of kind {kind}, which is not known",
         };
     }
@@ -53,11 +53,11 @@ internal static class StoredBlock
     /// <param name="offset">The block's offset in the file.</param>
     /// <param name="block">The block.</param>
     /// <param name="version">The file's format version.</param>
-    /// <param name="packs">True to compress the block if that saves enough.</param>
-    public static BlockHandle Write(ByteWriter writer, ulong file, long offset, ReadOnlySpan<byte> block, uint version, bool packs)
+    /// <param name="compresses">True to compress the block if that saves enough.</param>
+    public static BlockHandle Write(ByteWriter writer, ulong file, long offset, ReadOnlySpan<byte> block, uint version, bool compresses)
     {
         int start = writer.Length;
-        byte kind = packs && TryPack(writer, block) ? Packed : Raw;
+        byte kind = compresses && TryCompress(writer, block) ? Compressed : Raw;
         if (kind == Raw) { writer.Raw(block); }
         int length = writer.Length - start;
         if (version != TableFormat.PlainVersion) { writer.U8(kind); }
@@ -65,43 +65,43 @@ internal static class StoredBlock
         return new(offset, length);
     }
 
-    private static bool TryPack(ByteWriter writer, ReadOnlySpan<byte> block)
+    private static bool TryCompress(ByteWriter writer, ReadOnlySpan<byte> block)
     {
         int start = writer.Length;
-        int most = block.Length - (block.Length / LeastSaved) - MostLengthBytes;
-        if (most <= 0) { return false; }
+        int limit = block.Length - (block.Length / MinSavingDivisor) - MaxLengthBytes;
+        if (limit <= 0) { return false; }
         writer.VarUInt((ulong)block.Length);
         int head = writer.Length;
-        int packed = LZ4Codec.Encode(block, writer.Reserve(most));
-        writer.Truncate(packed > 0 ? head + packed : start);
-        return packed > 0;
+        int compressed = LZ4Codec.Encode(block, writer.Reserve(limit));
+        writer.Truncate(compressed > 0 ? head + compressed : start);
+        return compressed > 0;
     }
 
     // The stored length is untrusted, so it is checked against the maximum ratio before memory is allocated.
-    private static string? Unpack(ref Block block, BlockPool? pool)
+    private static string? Decompress(ref Block block, BlockPool? pool)
     {
         var reader = new ByteReader(block.Span);
         ulong length = reader.VarUInt();
-        ReadOnlySpan<byte> packed = block.Span[reader.Offset..];
-        if (reader.Failed || length > int.MaxValue || (long)length > MostOfOneByte * packed.Length) { return $"says it has {length} bytes"; }
-        Block unpacked = pool?.Rent((int)length) ?? new Block((int)length);
-        if (LZ4Codec.Decode(packed, unpacked.Span) != (int)length)
+        ReadOnlySpan<byte> compressed = block.Span[reader.Offset..];
+        if (reader.Failed || length > int.MaxValue || (long)length > MaxRatio * compressed.Length) { return $"says it has {length} bytes"; }
+        Block plain = pool?.Rent((int)length) ?? new Block((int)length);
+        if (LZ4Codec.Decode(compressed, plain.Span) != (int)length)
         {
-            unpacked.Release();
+            plain.Release();
             return $"cannot be unpacked to {length} bytes";
         }
 
         block.Release();
-        block = unpacked;
+        block = plain;
         return null;
     }
 
     // The checksum covers the block's location, which detects misdirected reads and writes.
     private static uint Checksum(ulong file, long offset, ReadOnlySpan<byte> bytes)
     {
-        Span<byte> place = stackalloc byte[16];
-        BinaryPrimitives.WriteUInt64LittleEndian(place, file);
-        BinaryPrimitives.WriteInt64LittleEndian(place[8..], offset);
-        return Crc32C.Append(Crc32C.Compute(place), bytes);
+        Span<byte> location = stackalloc byte[16];
+        BinaryPrimitives.WriteUInt64LittleEndian(location, file);
+        BinaryPrimitives.WriteInt64LittleEndian(location[8..], offset);
+        return Crc32C.Append(Crc32C.Compute(location), bytes);
     }
 }

@@ -83,7 +83,7 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int part, 
     // The top of the index is in memory, so this finds a small deletion in a large store without a read.
     private static bool IsCutByRanges(TableFile table, KeyRanges hidden, long worthwhile, long weight)
     {
-        if (!hidden.Meet(table.Info.Smallest, table.Info.End)) { return false; }
+        if (!hidden.Overlaps(table.Info.Smallest, table.Info.End)) { return false; }
         (int all, int passing) = table.CountParts(hidden.Contains);
         return passing > 0 && 2 * weight / all * passing >= worthwhile;
     }
@@ -126,12 +126,12 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int part, 
         (long stored, long all, long dead, long values) = (cursor.Block.StoredLength, 0, 0, 0);
         for (judge.Begin(cursor.Key); cursor.IsValid; cursor.NextInBlock())
         {
-            int value = cursor.IsElsewhere ? 0 : cursor.Value.Length;
+            int value = cursor.IsSeparated ? 0 : cursor.Value.Length;
             all += cursor.Key.Length + value;
             Verdict verdict = judge.Judge(cursor);
             if (verdict == Verdict.Keep) { continue; }
             dead += verdict == Verdict.Drop ? cursor.Key.Length + value : value;
-            values += cursor.Place.Length;
+            values += cursor.Pointer.Length;
         }
 
         return ((long)((Int128)step * dead / all), (long)((Int128)step * values / stored));

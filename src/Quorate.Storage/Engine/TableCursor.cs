@@ -20,27 +20,27 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
 
     public override ReadOnlySpan<byte> Key => _path[_depth].Key;
 
-    public override ReadOnlySpan<byte> Value => IsElsewhere ? Values.Read(Table, Place) : _path[_depth].Value;
+    public override ReadOnlySpan<byte> Value => IsSeparated ? Values.Read(Table, Pointer) : _path[_depth].Value;
 
     public override bool IsTombstone => _path[_depth].IsTombstone;
 
-    public override ValuePlace Place => IsElsewhere ? ReadPointer(out _) : default;
+    public override ValuePointer Pointer => IsSeparated ? ReadPointer(out _) : default;
 
     public override ValueHead Head
     {
         get
         {
-            if (!IsElsewhere) { return new(_path[_depth].Value); }
+            if (!IsSeparated) { return new(_path[_depth].Value); }
             int length = ReadPointer(out ReadOnlySpan<byte> head).ValueLength;
             return new(head, length);
         }
     }
 
-    public override ReadOnlySpan<byte> StoredValue => Values.ReadStored(Table, Place);
+    public override ReadOnlySpan<byte> StoredValue => Values.ReadStored(Table, Pointer);
 
-    public override ulong ValueHash => (IsElsewhere ? Values.FindHash(Table, Place) : null) ?? base.ValueHash;
+    public override ulong ValueHash => (IsSeparated ? Values.FindHash(Table, Pointer) : null) ?? base.ValueHash;
 
-    public bool IsElsewhere => _path[_depth].IsElsewhere;
+    public bool IsSeparated => _path[_depth].IsSeparated;
 
     public long BlockOffset => _path[_depth].BlockOffset;
 
@@ -137,9 +137,9 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         return end;
     }
 
-    public ValuePlace ReadPointer(out ReadOnlySpan<byte> head) =>
-        ValuePlace.TryRead(_path[_depth].Value, out ValuePlace place, out head)
-            ? place
+    public ValuePointer ReadPointer(out ReadOnlySpan<byte> head) =>
+        ValuePointer.TryRead(_path[_depth].Value, out ValuePointer pointer, out head)
+            ? pointer
             : throw new CorruptFileException(_table!.Path, BlockOffset, "a record points to no value");
 
     // Invalidates the cursor if it has left the manifest's bounds.
@@ -274,7 +274,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         try
         {
             Block block = use == BlockUse.Pass && level == _depth
-                ? _table!.ReadOn(handle, _ahead ??= new())
+                ? _table!.ReadSequential(handle, _ahead ??= new())
                 : _table!.ReadBlock(handle, use);
             _path[level].Reset(block, _table.Path, handle.Offset);
         }

@@ -53,7 +53,7 @@ internal sealed class TableFile : EngineFile
         _root = Read(footer.Index, "the index", pool: null);
         IsCut = !smallest.AsSpan().SequenceEqual(info.Smallest) || !end.AsSpan().SequenceEqual(info.End);
         Ranges = IsCut ? Properties.Ranges.Within(info.Smallest, info.End) : Properties.Ranges;
-        Bytes = IsCut ? BytesSeen() : info.Length;
+        Bytes = IsCut ? VisibleBytes() : info.Length;
         Values = [.. Properties.Values.Select(use => values.Open(use.File, use.Length))];
         ValueBytes = (long)((Int128)Properties.Values.Sum(static use => use.Bytes) * Bytes / info.Length);
         foreach (ValueFile held in Values) { held.UseCache(cache, hasReserve); }
@@ -137,7 +137,7 @@ internal sealed class TableFile : EngineFile
     }
 
     // Returns a verified block for a sequential reader. It bypasses the cache, which would mostly miss.
-    public Block ReadOn(BlockHandle handle, ReadAhead ahead)
+    public Block ReadSequential(BlockHandle handle, ReadAhead ahead)
     {
         if (ahead.TryRead(File, handle.Offset, StoredBlock.BytesOf(Footer.Version, handle.Length), out ReadOnlySpan<byte> stored))
         {
@@ -152,22 +152,22 @@ internal sealed class TableFile : EngineFile
     }
 
     // Returns the value file that a pointer of this table refers to.
-    public ValueFile FileOf(ValuePlace place) => Values[IndexOf(place)];
+    public ValueFile FileOf(ValuePointer pointer) => Values[IndexOf(pointer)];
 
-    public int IndexOf(ValuePlace place)
+    public int IndexOf(ValuePointer pointer)
     {
         int low = 0;
         int high = Values.Length;
         while (low < high)
         {
             int middle = (low + high) / 2;
-            if (Values[middle].Number < place.File) { low = middle + 1; }
+            if (Values[middle].Number < pointer.File) { low = middle + 1; }
             else { high = middle; }
         }
 
-        return low < Values.Length && Values[low].Number == place.File
+        return low < Values.Length && Values[low].Number == pointer.File
             ? low
-            : throw new CorruptFileException(Path, 0, $"a value is said to be in file {place.File:x16}, which the properties do not name");
+            : throw new CorruptFileException(Path, 0, $"a value is said to be in file {pointer.File:x16}, which the properties do not name");
     }
 
     public bool IsCached(BlockHandle handle) => _cache.Contains(_cacheFile, handle.Offset);
@@ -183,7 +183,7 @@ internal sealed class TableFile : EngineFile
     }
 
     // Verifies the footer, properties, filter and index root on disk, and returns their size.
-    private long CheckOwnBlocks()
+    private long CheckMetadata()
     {
         if (File.Length != Info.Length) { throw new CorruptFileException(Path, File.Length, $"it has {File.Length} bytes, the manifest says {Info.Length}"); }
         if (ReadFooter(File, Info) != Footer)
@@ -199,16 +199,16 @@ internal sealed class TableFile : EngineFile
     }
 
     // The position is a key. The first step also verifies the metadata blocks.
-    public override byte[]? Check(byte[] from, long most, ref long bytes)
+    public override byte[]? Check(byte[] from, long limit, ref long bytes)
     {
-        if (from.Length == 0) { bytes += CheckOwnBlocks(); }
+        if (from.Length == 0) { bytes += CheckMetadata(); }
         var cursor = new TableCursor(BlockUse.Check);
         try
         {
             cursor.On(this);
             for (cursor.Seek(from); cursor.IsValid; cursor.NextBlock())
             {
-                if (bytes >= most) { return cursor.Key.ToArray(); }
+                if (bytes >= limit) { return cursor.Key.ToArray(); }
                 bytes += cursor.Block.StoredLength;
             }
 
@@ -230,7 +230,7 @@ internal sealed class TableFile : EngineFile
 
     public override void DropCachedBlocks() => _cache.DropFile(_cacheFile);
 
-    protected override void LetGo()
+    protected override void ReleaseHeld()
     {
         _filter?.Release();
         _root?.Release();
@@ -265,7 +265,7 @@ internal sealed class TableFile : EngineFile
         }
     }
 
-    private long BytesSeen()
+    private long VisibleBytes()
     {
         var cursor = new TableCursor(BlockUse.Check);
         try { return Math.Max(1, OffsetOf(Info.End, cursor) - OffsetOf(Info.Smallest, cursor)); }

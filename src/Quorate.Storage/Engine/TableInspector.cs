@@ -102,16 +102,16 @@ public static class TableInspector
                 Compare(footer);
             }
 
-            TableProperties said = _properties ?? new(0, 0, 0, 0, 0, [], [], KeyRanges.None);
+            TableProperties stated = _properties ?? new(0, 0, 0, 0, 0, [], [], KeyRanges.None);
             return new(
-                file.Path, _length, _number, said.Records, said.Tombstones, said.KeyBytes, said.ValueBytes, said.Smallest,
-                said.Largest, [.. RangesOf(said)], [.. said.Values.Select(static use => new InspectedUse(ValueFormat.NameOf(use.File), use.Length, use.Values, use.Bytes))],
+                file.Path, _length, _number, stated.Records, stated.Tombstones, stated.KeyBytes, stated.ValueBytes, stated.Smallest,
+                stated.Largest, [.. RangesOf(stated)], [.. stated.Values.Select(static use => new InspectedUse(ValueFormat.NameOf(use.File), use.Length, use.Values, use.Bytes))],
                 [.. _blocks], [.. _damage]);
         }
 
-        private static IEnumerable<InspectedRange> RangesOf(TableProperties said)
+        private static IEnumerable<InspectedRange> RangesOf(TableProperties stated)
         {
-            for (int i = 0; i < said.Ranges.Count; i++) { yield return new(said.Ranges[i].Lower, said.Ranges[i].Upper); }
+            for (int i = 0; i < stated.Ranges.Count; i++) { yield return new(stated.Ranges[i].Lower, stated.Ranges[i].Upper); }
         }
 
         private TableFooter? Footer()
@@ -119,13 +119,13 @@ public static class TableInspector
             byte[] end = new byte[TableFooter.Bytes];
             if (_length < end.Length)
             {
-                Tell(0, $"{_length} bytes are too short for a table file");
+                AddDamage(0, $"{_length} bytes are too short for a table file");
                 return null;
             }
 
             if (Fill(_length - end.Length, end) is { } unreadable)
             {
-                Tell(_length - end.Length, $"the footer {unreadable}");
+                AddDamage(_length - end.Length, $"the footer {unreadable}");
                 return null;
             }
 
@@ -135,7 +135,7 @@ public static class TableInspector
             string? defect = TableFooter.TryRead(end, _number, _length, out TableFooter footer);
             _version = footer.Version;
             if (defect is null) { return footer; }
-            Tell(_length - end.Length, defect);
+            AddDamage(_length - end.Length, defect);
             return null;
         }
 
@@ -143,7 +143,7 @@ public static class TableInspector
         {
             if (Read(handle, depth > 0 ? "index" : "data", depth) is not { } block) { return; }
             int records = 0;
-            int unpacked = block.Length;
+            int plain = block.Length;
             var cursor = new BlockCursor();
             try
             {
@@ -153,31 +153,31 @@ public static class TableInspector
                     records++;
                     if (depth == 0) { Record(cursor, handle.Offset); }
                     else if (BlockHandle.TryRead(cursor.Value, _length - TableFooter.Bytes, out BlockHandle below)) { Index(below, depth - 1); }
-                    else { Tell(handle.Offset, $"entry {records} points outside of the file"); }
+                    else { AddDamage(handle.Offset, $"entry {records} points outside of the file"); }
                 }
             }
             catch (CorruptFileException damage)
             {
-                Tell(damage.Offset, damage.Defect);
+                AddDamage(damage.Offset, damage.Defect);
             }
             finally
             {
                 cursor.Clear();
             }
 
-            _blocks.Add(new(handle.Offset, handle.Length, depth > 0 ? "index" : "data", records, unpacked));
+            _blocks.Add(new(handle.Offset, handle.Length, depth > 0 ? "index" : "data", records, plain));
         }
 
         private void Record(BlockCursor cursor, long offset)
         {
-            if (_lastKey is not null && cursor.Key.SequenceCompareTo(_lastKey) <= 0) { Tell(offset, "a record is out of order"); }
+            if (_lastKey is not null && cursor.Key.SequenceCompareTo(_lastKey) <= 0) { AddDamage(offset, "a record is out of order"); }
             _lastKey = cursor.Key.ToArray();
-            if (!cursor.IsElsewhere) { onRecord?.Invoke(new(_lastKey, cursor.IsTombstone ? (ReadOnlyMemory<byte>?)null : cursor.Value.ToArray())); }
-            else if (!ValuePlace.TryRead(cursor.Value, out ValuePlace place, out _))
+            if (!cursor.IsSeparated) { onRecord?.Invoke(new(_lastKey, cursor.IsTombstone ? (ReadOnlyMemory<byte>?)null : cursor.Value.ToArray())); }
+            else if (!ValuePointer.TryRead(cursor.Value, out ValuePointer pointer, out _))
             {
-                Tell(offset, "a record points to no value");
+                AddDamage(offset, "a record points to no value");
             }
-            else { onRecord?.Invoke(new(_lastKey, null, new(ValueFormat.NameOf(place.File), place.Offset, place.Length))); }
+            else { onRecord?.Invoke(new(_lastKey, null, new(ValueFormat.NameOf(pointer.File), pointer.Offset, pointer.Length))); }
         }
 
         private void Properties(BlockHandle handle)
@@ -185,7 +185,7 @@ public static class TableInspector
             if (Read(handle, "properties", 0) is not { } block) { return; }
             _properties = TableProperties.TryRead(block.Span, _version);
             block.Release();
-            if (_properties is null) { Tell(handle.Offset, "the properties are malformed"); }
+            if (_properties is null) { AddDamage(handle.Offset, "the properties are malformed"); }
         }
 
         // Returns a verified block, or null if it is damaged. Index lists the index and data blocks, with their counts.
@@ -197,7 +197,7 @@ public static class TableInspector
                 ?? StoredBlock.Open(ref block, _number, handle, _version, pool: null);
             if (defect is not null)
             {
-                Tell(handle.Offset, $"a block of {kind} {defect}{(depth > 0 ? "; what it points to is not read" : "")}");
+                AddDamage(handle.Offset, $"a block of {kind} {defect}{(depth > 0 ? "; what it points to is not read" : "")}");
                 block.Release();
                 return null;
             }
@@ -216,12 +216,13 @@ public static class TableInspector
         private void Compare(TableFooter footer)
         {
             long records = _blocks.Where(block => block.Kind == "data").Sum(block => (long)block.Records);
-            if (_damage.Count == 0 && _properties is { } said && (long)said.Records != records)
+            if (_damage.Count == 0 && _properties is { } stated && (long)stated.Records != records)
             {
-                Tell(footer.Properties.Offset, $"the properties say {said.Records} records, {records} are there");
+                AddDamage(
+                    footer.Properties.Offset, $"the properties say {stated.Records} records, {records} are there");
             }
         }
 
-        private void Tell(long offset, string defect) => _damage.Add(new(offset, defect));
+        private void AddDamage(long offset, string defect) => _damage.Add(new(offset, defect));
     }
 }

@@ -44,7 +44,7 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     private bool HasSpareNumber => Begun + Skipped.Length - _passed < reserved;
 
     // Registers an existing value file that added records may point into.
-    public void Know(ValueFile file) => _values.Add(file);
+    public void AddSource(ValueFile file) => _values.Add(file);
 
     // Called for each record that a compaction reads. A streak is old rows followed by new ones, as at a queue's tail.
     public void NoteSource(bool isLower)
@@ -64,20 +64,20 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
         }
 
         TableWriter table = TableFor(key, endAtBytes);
-        ValuePlace place = record.Place;
-        if (place.IsNone)
+        ValuePointer pointer = record.Pointer;
+        if (pointer.IsNone)
         {
             AddValue(table, key, record.Value);
             return;
         }
 
-        if (Evacuated.AsSpan().BinarySearch(place.File) >= 0)
+        if (Evacuated.AsSpan().BinarySearch(pointer.File) >= 0)
         {
-            ulong? hash = place.IsCompressed && context.HashesValues ? record.ValueHash : null;
-            place = OpenValues().Add(record.StoredValue, hash) with { LargeLength = place.LargeLength };
+            ulong? hash = pointer.IsCompressed && context.HashesValues ? record.ValueHash : null;
+            pointer = OpenValues().Add(record.StoredValue, hash) with { LargeLength = pointer.LargeLength };
         }
 
-        table.Add(key, place, record.Head.Bytes);
+        table.Add(key, pointer, record.Head.Bytes);
     }
 
     private void AddValue(TableWriter table, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
@@ -85,8 +85,8 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
         if (context.HeadLength(key, value) is { } head && head < value.Length)
         {
             bool compresses = context.Options.CompressFromLevel < TableSet.LevelCount;
-            ValuePlace place = compresses ? OpenValues().AddCompressed(value) : OpenValues().Add(value);
-            table.Add(key, place with { LargeLength = value.Length }, value[..head]);
+            ValuePointer pointer = compresses ? OpenValues().AddCompressed(value) : OpenValues().Add(value);
+            table.Add(key, pointer with { LargeLength = value.Length }, value[..head]);
         }
         else if (context.IsBulk(key, value)) { table.Add(key, OpenValues().Add(value), head: default); }
         else { table.Add(key, value, isTombstone: false); }

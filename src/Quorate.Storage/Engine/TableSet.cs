@@ -231,7 +231,7 @@ internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRa
 
     public override bool IsTombstone => _cursor.IsTombstone;
 
-    public override ValuePlace Place => _cursor.Place;
+    public override ValuePointer Pointer => _cursor.Pointer;
 
     public override ValueHead Head => _cursor.Head;
 

@@ -20,7 +20,7 @@ internal static class TableVerifier
         ulong tombstones = 0;
         ulong keyBytes = 0;
         ulong valueBytes = 0;
-        var elsewhere = new SortedDictionary<ulong, (long Values, long Bytes)>();
+        var uses = new SortedDictionary<ulong, (long Values, long Bytes)>();
         cursor.On(table).SeekFirst();
         for (; cursor.IsValid; cursor.Next())
         {
@@ -32,21 +32,21 @@ internal static class TableVerifier
             last.Raw(cursor.Key);
             records++;
             keyBytes += (ulong)cursor.Key.Length;
-            ValuePlace place = cursor.Place;
+            ValuePointer pointer = cursor.Pointer;
             valueBytes += (ulong)cursor.Head.Length;
-            if (!place.IsNone)
+            if (!pointer.IsNone)
             {
-                (long values, long bytes) = elsewhere.GetValueOrDefault(place.File);
-                elsewhere[place.File] = (values + 1, bytes + place.StoredBytes);
+                (long values, long bytes) = uses.GetValueOrDefault(pointer.File);
+                uses[pointer.File] = (values + 1, bytes + pointer.StoredBytes);
             }
 
             if (cursor.IsTombstone) { tombstones++; }
         }
 
-        TableProperties said = table.Properties;
-        if (records != said.Records || tombstones != said.Tombstones || keyBytes != said.KeyBytes || valueBytes != said.ValueBytes
-            || !last.Written.SequenceEqual(said.Largest)
-            || !said.Values.Select(static use => (use.File, (use.Values, use.Bytes))).SequenceEqual(elsewhere.Select(static use => (use.Key, use.Value))))
+        TableProperties stated = table.Properties;
+        if (records != stated.Records || tombstones != stated.Tombstones || keyBytes != stated.KeyBytes || valueBytes != stated.ValueBytes
+            || !last.Written.SequenceEqual(stated.Largest)
+            || !stated.Values.Select(static use => (use.File, (use.Values, use.Bytes))).SequenceEqual(uses.Select(static use => (use.Key, use.Value))))
         {
             throw new CorruptFileException(table.Path, table.Footer.Properties.Offset, "the properties and the records disagree");
         }

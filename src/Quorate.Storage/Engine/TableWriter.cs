@@ -15,16 +15,16 @@ internal sealed class TableWriter : IDisposable
     private readonly ulong _number;
     private readonly EngineOptions _options;
     private readonly EngineKeys _keys;
-    private readonly bool _packsData;
+    private readonly bool _compressesData;
     private readonly uint _version;
     private readonly ByteWriter _pending = new(WriteBytes + (WriteBytes / 4));
     private readonly BlockBuilder _data = new();
     private readonly List<BlockBuilder> _index = [new()]; // One per level of the index, the lowest first.
     private readonly ByteWriter _handle = new();
     private readonly List<ulong> _hashes = [];
-    private readonly ByteWriter _place = new();
+    private readonly ByteWriter _pointer = new();
     private readonly CompressionBackoff _backoff = new();
-    private readonly List<ValueUse> _elsewhere = []; // What this table points to, without the files' lengths.
+    private readonly List<ValueUse> _uses = []; // What this table points to, without the files' lengths.
     private readonly Dictionary<ulong, int> _useOf = []; // By value file, its index in that list.
     private long _written;
     private byte[]? _smallest;
@@ -43,9 +43,9 @@ internal sealed class TableWriter : IDisposable
         _number = number;
         _options = options;
         _keys = keys;
-        _packsData = level >= options.CompressFromLevel;
+        _compressesData = level >= options.CompressFromLevel;
         _version = keys.WrittenAt is not null ? TableFormat.TimesVersion
-            : !_packsData && !mayHaveMore ? TableFormat.PlainVersion : TableFormat.MarkedVersion;
+            : !_compressesData && !mayHaveMore ? TableFormat.PlainVersion : TableFormat.MarkedVersion;
         _file = files.Open(EngineFiles.PathOf(directory, TableFormat.NameOf(number)), OpenMode.Create);
     }
 
@@ -69,21 +69,21 @@ internal sealed class TableWriter : IDisposable
     }
 
     // The value is in a value file.
-    public void Add(ReadOnlySpan<byte> key, ValuePlace place, ReadOnlySpan<byte> head)
+    public void Add(ReadOnlySpan<byte> key, ValuePointer pointer, ReadOnlySpan<byte> head)
     {
-        _place.Clear();
-        place.Write(_place, head);
-        _data.Add(key, _place.Written, isTombstone: false, isElsewhere: true);
-        if (!_useOf.TryGetValue(place.File, out int at))
+        _pointer.Clear();
+        pointer.Write(_pointer, head);
+        _data.Add(key, _pointer.Written, isTombstone: false, isSeparated: true);
+        if (!_useOf.TryGetValue(pointer.File, out int at))
         {
-            _useOf[place.File] = at = _elsewhere.Count;
-            _elsewhere.Add(new(place.File, 0, 0, 0));
+            _useOf[pointer.File] = at = _uses.Count;
+            _uses.Add(new(pointer.File, 0, 0, 0));
         }
 
-        ref ValueUse use = ref CollectionsMarshal.AsSpan(_elsewhere)[at];
-        use = use with { Values = use.Values + 1, Bytes = use.Bytes + place.StoredBytes };
-        if (place.IsLarge) { _largeBytes += place.StoredBytes; }
-        Added(key, place.ValueLength);
+        ref ValueUse use = ref CollectionsMarshal.AsSpan(_uses)[at];
+        use = use with { Values = use.Values + 1, Bytes = use.Bytes + pointer.StoredBytes };
+        if (pointer.IsLarge) { _largeBytes += pointer.StoredBytes; }
+        Added(key, pointer.ValueLength);
     }
 
     private void Added(ReadOnlySpan<byte> key, int valueBytes)
@@ -105,7 +105,7 @@ internal sealed class TableWriter : IDisposable
         // Readers rely on every table having a record. A tombstone for the first key of a deleted range is harmless.
         if (_records == 0 && !ranges.IsEmpty) { Add(ranges[0].Lower, default, isTombstone: true); }
         Invariant.Holds(_records > 0, $"table {_number} is empty");
-        Invariant.Holds((ranges.IsEmpty && _elsewhere.Count == 0) || _version != TableFormat.PlainVersion, $"table {_number} was begun for records alone");
+        Invariant.Holds((ranges.IsEmpty && _uses.Count == 0) || _version != TableFormat.PlainVersion, $"table {_number} was begun for records alone");
         if (_data.Count > 0) { EndDataBlock(); }
         for (int level = 0; level < _index.Count - 1; level++)
         {
@@ -117,14 +117,14 @@ internal sealed class TableWriter : IDisposable
         BloomFilter.Build(_hashes, _options.BloomBitsPerKey, block);
         BlockHandle filter = WriteBlock(block.Written);
         block.Clear();
-        _elsewhere.Sort(static (a, b) => a.File.CompareTo(b.File));
+        _uses.Sort(static (a, b) => a.File.CompareTo(b.File));
         var properties = new TableProperties(_records, _tombstones, _blocks, _keyBytes, _valueBytes, _smallest!, _largest, ranges)
         {
             Newest = _keys.WrittenAt is null ? ulong.MaxValue : _newest,
-            Values = [.. _elsewhere.Select(use => use with { Length = values.LengthOf(use.File) })],
+            Values = [.. _uses.Select(use => use with { Length = values.LengthOf(use.File) })],
         };
         uint version = _largeBytes > 0 ? TableFormat.HeadsVersion
-            : _elsewhere.Count > 0 ? TableFormat.ValuesVersion
+            : _uses.Count > 0 ? TableFormat.ValuesVersion
             : ranges.IsEmpty ? _version : Math.Max(_version, TableFormat.RangesVersion);
         properties.Write(block, version);
         BlockHandle written = WriteBlock(block.Written);
@@ -148,8 +148,8 @@ internal sealed class TableWriter : IDisposable
 
     private BlockHandle WriteDataBlock(ReadOnlySpan<byte> block)
     {
-        if (!_packsData || !_backoff.TakeTurn()) { return WriteBlock(block); }
-        BlockHandle handle = WriteBlock(block, packs: true);
+        if (!_compressesData || !_backoff.TakeTurn()) { return WriteBlock(block); }
+        BlockHandle handle = WriteBlock(block, compresses: true);
         _backoff.Report(handle.Length < block.Length);
         return handle;
     }
@@ -174,9 +174,9 @@ internal sealed class TableWriter : IDisposable
     }
 
     // Only data blocks are compressed, because the others are small and read often.
-    private BlockHandle WriteBlock(ReadOnlySpan<byte> block, bool packs = false)
+    private BlockHandle WriteBlock(ReadOnlySpan<byte> block, bool compresses = false)
     {
-        BlockHandle handle = StoredBlock.Write(_pending, _number, Bytes, block, _version, packs);
+        BlockHandle handle = StoredBlock.Write(_pending, _number, Bytes, block, _version, compresses);
         if (_pending.Length >= WriteBytes) { WritePending(); }
         return handle;
     }

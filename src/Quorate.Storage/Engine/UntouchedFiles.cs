@@ -36,7 +36,7 @@ internal static class UntouchedFiles
                 if (!IsLarge(at - margin) || !IsLarge(at + margin)) { continue; }
                 byte[] smallest = lower[at - margin].Info.Smallest;
                 byte[] end = lower[at + margin].Info.End;
-                if (deleted.Meet(smallest, end)) { continue; }
+                if (deleted.Overlaps(smallest, end)) { continue; }
                 upper.Seek(smallest);
                 if (!upper.IsValid || upper.Key.SequenceCompareTo(end) >= 0) { found.Add(lower[at]); }
             }

@@ -57,54 +57,54 @@ internal sealed class ValueFile : EngineFile
     public override void DropCachedBlocks() => _cache?.DropFile(_cacheFile);
 
     // This and the next two return a block for the caller, with the uncompressed value after ValueFormat.PrefixBytes.
-    public Block? FindCached(ValuePlace place) => place.IsLarge ? _cache!.Find(_cacheFile, place.Offset) : null;
+    public Block? FindCached(ValuePointer pointer) => pointer.IsLarge ? _cache!.Find(_cacheFile, pointer.Offset) : null;
 
     // Bulk values bypass the cache, because a reader of history would evict everything else.
-    public Block Load(ValuePlace place)
+    public Block Load(ValuePointer pointer)
     {
-        Block block = Read(place, _cache!.PoolFor(_cacheFile, place.Offset));
-        if (!place.IsCompressed) { return place.IsLarge ? Keep(place, block) : block; }
-        try { return Cache(place, block.Span[ValueFormat.PrefixBytes..]); }
+        Block block = Read(pointer, _cache!.PoolFor(_cacheFile, pointer.Offset));
+        if (!pointer.IsCompressed) { return pointer.IsLarge ? Keep(pointer, block) : block; }
+        try { return Cache(pointer, block.Span[ValueFormat.PrefixBytes..]); }
         finally { block.Release(); }
     }
 
     // Takes the verified bytes of a large value.
-    public Block Cache(ValuePlace place, ReadOnlySpan<byte> stored) => Keep(place, Unpack(place, stored));
+    public Block Cache(ValuePointer pointer, ReadOnlySpan<byte> stored) => Keep(pointer, Decompress(pointer, stored));
 
     // The same, but the cache does not get the value.
-    public Block Unpack(ValuePlace place, ReadOnlySpan<byte> stored)
+    public Block Decompress(ValuePointer pointer, ReadOnlySpan<byte> stored)
     {
-        Block block = _cache!.PoolFor(_cacheFile, place.Offset).Rent(ValueFormat.PrefixBytes + place.LargeLength);
+        Block block = _cache!.PoolFor(_cacheFile, pointer.Offset).Rent(ValueFormat.PrefixBytes + pointer.LargeLength);
         Span<byte> value = block.Span[ValueFormat.PrefixBytes..];
-        if (!place.IsCompressed) { stored.CopyTo(value); }
+        if (!pointer.IsCompressed) { stored.CopyTo(value); }
         else if (LZ4Codec.Decode(stored, value) != value.Length)
         {
             block.Release();
-            throw new CorruptFileException(Path, place.Offset, "the value cannot be decompressed");
+            throw new CorruptFileException(Path, pointer.Offset, "the value cannot be decompressed");
         }
 
         return block;
     }
 
     // Starts the disk read of a value that a reader will ask for.
-    public void Prefetch(ValuePlace place)
+    public void Prefetch(ValuePointer pointer)
     {
-        if (!_cache!.Contains(_cacheFile, place.Offset)) { File.Prefetch(place.Offset, place.StoredBytes); }
+        if (!_cache!.Contains(_cacheFile, pointer.Offset)) { File.Prefetch(pointer.Offset, pointer.StoredBytes); }
     }
 
     // Returns a verified value as it is stored, with its prefix. The caller owns the block.
-    public Block Read(ValuePlace place, BlockPool? pool = null)
+    public Block Read(ValuePointer pointer, BlockPool? pool = null)
     {
-        try { return ReadOnce(place, pool); }
+        try { return ReadOnce(pointer, pool); }
         catch (CorruptFileException)
         {
             // A bit may have flipped in transit or in the page cache.
-            File.ForgetCached(place.Offset, place.StoredBytes);
-            return ReadOnce(place, pool);
+            File.ForgetCached(pointer.Offset, pointer.StoredBytes);
+            return ReadOnce(pointer, pool);
         }
-        catch (DiskException refusal) when (refusal.Fault == DiskFault.Failed && IsLost(place.Offset, place.StoredBytes))
+        catch (DiskException refusal) when (refusal.Fault == DiskFault.Failed && IsLost(pointer.Offset, pointer.StoredBytes))
         {
-            throw new CorruptFileException(Path, place.Offset, $"the value cannot be read ({refusal.Message})");
+            throw new CorruptFileException(Path, pointer.Offset, $"the value cannot be read ({refusal.Message})");
         }
     }
 
@@ -112,7 +112,7 @@ internal sealed class ValueFile : EngineFile
     public int ReadPart(long offset, Span<byte> bytes) => File.Read(offset, bytes);
 
     // The position is the offset of a value.
-    public override byte[]? Check(byte[] from, long most, ref long bytes)
+    public override byte[]? Check(byte[] from, long limit, ref long bytes)
     {
         if (from.Length == 0)
         {
@@ -123,7 +123,7 @@ internal sealed class ValueFile : EngineFile
         var scan = new ValueScan(File, Number, Length, from.Length == 0 ? ValueFormat.HeaderBytes : BinaryPrimitives.ReadInt64LittleEndian(from));
         while (!scan.IsAtEnd)
         {
-            if (bytes >= most)
+            if (bytes >= limit)
             {
                 byte[] next = new byte[sizeof(long)];
                 BinaryPrimitives.WriteInt64LittleEndian(next, scan.Offset);
@@ -168,20 +168,20 @@ internal sealed class ValueFile : EngineFile
         ValueFormat.CheckHeader(header[..EngineFiles.Read(file, 0, header, "the header")], number);
 
     // A value enters the cache as a scanned block does, because a block of pointers serves many more keys.
-    private Block Keep(ValuePlace place, Block block)
+    private Block Keep(ValuePointer pointer, Block block)
     {
-        _cache!.Add(_cacheFile, place.Offset, block, isScanned: true, CacheOverheadBytes);
+        _cache!.Add(_cacheFile, pointer.Offset, block, isScanned: true, CacheOverheadBytes);
         return block;
     }
 
-    private Block ReadOnce(ValuePlace place, BlockPool? pool)
+    private Block ReadOnce(ValuePointer pointer, BlockPool? pool)
     {
-        int bytes = place.StoredBytes;
+        int bytes = pointer.StoredBytes;
         Block block = pool?.Rent(bytes) ?? new Block(bytes);
         try
         {
-            string? defect = File.Read(place.Offset, block.Span) == bytes ? ValueFormat.CheckValue(block.Span, Number, place.Offset) : "is cut short";
-            return defect is null ? block : throw new CorruptFileException(Path, place.Offset, $"the value {defect}");
+            string? defect = File.Read(pointer.Offset, block.Span) == bytes ? ValueFormat.CheckValue(block.Span, Number, pointer.Offset) : "is cut short";
+            return defect is null ? block : throw new CorruptFileException(Path, pointer.Offset, $"the value {defect}");
         }
         catch
         {
@@ -230,9 +230,9 @@ internal sealed class ValueScan(IFile file, ulong number, long length, long offs
         bytes = 0;
         ReadOnlySpan<byte> head = Load(ValueFormat.PrefixBytes);
         if (head.IsEmpty) { return "is cut short"; }
-        uint said = BinaryPrimitives.ReadUInt32LittleEndian(head);
-        if (said > length - Offset - ValueFormat.PrefixBytes || said > int.MaxValue - ValueFormat.PrefixBytes) { return $"says it has {said} bytes"; }
-        bytes = ValueFormat.PrefixBytes + (int)said;
+        uint stated = BinaryPrimitives.ReadUInt32LittleEndian(head);
+        if (stated > length - Offset - ValueFormat.PrefixBytes || stated > int.MaxValue - ValueFormat.PrefixBytes) { return $"says it has {stated} bytes"; }
+        bytes = ValueFormat.PrefixBytes + (int)stated;
         return ValueFormat.CheckValue(Load(bytes), number, Offset);
     }
 
@@ -241,10 +241,10 @@ internal sealed class ValueScan(IFile file, ulong number, long length, long offs
     {
         if (Offset < _from || Offset + bytes > _from + _count)
         {
-            int most = (int)Math.Min(Math.Max(bytes, PartBytes), length - Offset);
-            Wanted = most;
-            if (_bytes.Length < most) { _bytes = ByteArrays.Allocate(most); }
-            _count = file.Read(Offset, _bytes.AsSpan(0, most));
+            int limit = (int)Math.Min(Math.Max(bytes, PartBytes), length - Offset);
+            Wanted = limit;
+            if (_bytes.Length < limit) { _bytes = ByteArrays.Allocate(limit); }
+            _count = file.Read(Offset, _bytes.AsSpan(0, limit));
             _from = Offset;
             if (_count < bytes) { return default; }
         }

@@ -8,7 +8,7 @@ namespace Quorate.Storage.Engine;
 /// <param name="Offset">The offset of the value's prefix (length and checksum).</param>
 /// <param name="Length">Bytes of the value as it is stored; 0 if there is none.</param>
 /// <param name="LargeLength">The uncompressed length of a large value; 0 for a bulk value.</param>
-internal readonly record struct ValuePlace(ulong File, long Offset, int Length, int LargeLength = 0)
+internal readonly record struct ValuePointer(ulong File, long Offset, int Length, int LargeLength = 0)
 {
     public bool IsNone => Length == 0;
 
@@ -32,18 +32,18 @@ internal readonly record struct ValuePlace(ulong File, long Offset, int Length, 
         writer.Raw(head);
     }
 
-    public static bool TryRead(ReadOnlySpan<byte> bytes, out ValuePlace place, out ReadOnlySpan<byte> head)
+    public static bool TryRead(ReadOnlySpan<byte> bytes, out ValuePointer pointer, out ReadOnlySpan<byte> head)
     {
         var reader = new ByteReader(bytes);
         ulong file = reader.VarUInt();
         ulong offset = reader.VarUInt();
-        int length = reader.Count(BlockBuilder.Elsewhere - 1);
-        int large = reader.AtEnd ? 0 : length + reader.Count(BlockBuilder.Elsewhere - 1);
+        int length = reader.Count(BlockBuilder.SeparatedFlag - 1);
+        int large = reader.AtEnd ? 0 : length + reader.Count(BlockBuilder.SeparatedFlag - 1);
         head = reader.Raw(reader.Remaining);
-        bool isPlace = !reader.Failed && length > 0 && offset <= long.MaxValue / 2
-            && head.Length <= large && large <= StoredBlock.MostOfOneByte * length;
-        place = isPlace ? new(file, (long)offset, length, large) : default;
-        return isPlace;
+        bool isValid = !reader.Failed && length > 0 && offset <= long.MaxValue / 2
+            && head.Length <= large && large <= StoredBlock.MaxRatio * length;
+        pointer = isValid ? new(file, (long)offset, length, large) : default;
+        return isValid;
     }
 }
 
@@ -148,10 +148,10 @@ internal static class ValueFormat
     // The checksum covers the value's location, which detects misdirected reads and writes.
     private static uint Checksum(ulong number, long offset, ReadOnlySpan<byte> value)
     {
-        Span<byte> place = stackalloc byte[20];
-        BinaryPrimitives.WriteUInt64LittleEndian(place, number);
-        BinaryPrimitives.WriteInt64LittleEndian(place[8..], offset);
-        BinaryPrimitives.WriteInt32LittleEndian(place[16..], value.Length);
-        return Crc32C.Append(Crc32C.Compute(place), value);
+        Span<byte> location = stackalloc byte[20];
+        BinaryPrimitives.WriteUInt64LittleEndian(location, number);
+        BinaryPrimitives.WriteInt64LittleEndian(location[8..], offset);
+        BinaryPrimitives.WriteInt32LittleEndian(location[16..], value.Length);
+        return Crc32C.Append(Crc32C.Compute(location), value);
     }
 }

@@ -12,14 +12,14 @@ internal sealed class ValueReader(int maxBytes)
     private Block? _part; // Holds _count bytes of the file, starting at _offset.
     private long _offset;
     private int _count;
-    private ValuePlace _last;
+    private ValuePointer _last;
     private int _inOrder; // The bytes read sequentially so far, including the last value.
 
     // Valid until the next call.
-    public ReadOnlySpan<byte> Read(ValueFile file, ValuePlace place)
+    public ReadOnlySpan<byte> Read(ValueFile file, ValuePointer pointer)
     {
-        if (place != _last) { Find(file, place); }
-        return _part!.Span.Slice((int)(place.Offset - _offset) + ValueFormat.PrefixBytes, place.Length);
+        if (pointer != _last) { Find(file, pointer); }
+        return _part!.Span.Slice((int)(pointer.Offset - _offset) + ValueFormat.PrefixBytes, pointer.Length);
     }
 
     public void Release()
@@ -28,43 +28,43 @@ internal sealed class ValueReader(int maxBytes)
         (_file, _part, _count, _last, _inOrder) = (null, null, 0, default, 0);
     }
 
-    private void Find(ValueFile file, ValuePlace place)
+    private void Find(ValueFile file, ValuePointer pointer)
     {
-        int bytes = place.StoredBytes;
-        long gap = place.Offset - _last.Offset - _last.StoredBytes;
-        bool goesOn = file == _file && gap >= 0 && gap <= (place.IsLarge ? MaxGapBytes : 0);
-        if (file != _file || place.Offset < _offset || place.Offset + bytes > _offset + _count)
+        int bytes = pointer.StoredBytes;
+        long gap = pointer.Offset - _last.Offset - _last.StoredBytes;
+        bool goesOn = file == _file && gap >= 0 && gap <= (pointer.IsLarge ? MaxGapBytes : 0);
+        if (file != _file || pointer.Offset < _offset || pointer.Offset + bytes > _offset + _count)
         {
             // After a jump, read as much as was read before it, because flushes hold similar amounts of a stream.
             int ahead = Math.Min(goesOn ? 2 * _inOrder : _inOrder, maxBytes);
-            Load(file, place.Offset, Math.Max(bytes, ahead));
+            Load(file, pointer.Offset, Math.Max(bytes, ahead));
         }
 
         _last = default;
-        bool isThere = place.Offset + bytes <= _offset + _count
-            && ValueFormat.CheckValue(_part!.Span.Slice((int)(place.Offset - _offset), bytes), file.Number, place.Offset) is null;
+        bool isThere = pointer.Offset + bytes <= _offset + _count
+            && ValueFormat.CheckValue(_part!.Span.Slice((int)(pointer.Offset - _offset), bytes), file.Number, pointer.Offset) is null;
         if (!isThere)
         {
-            Block alone = file.Read(place); // Reports the defect, unless it was transient.
+            Block alone = file.Read(pointer); // Reports the defect, unless it was transient.
             _part?.Release();
-            (_part, _offset, _count) = (alone, place.Offset, bytes);
+            (_part, _offset, _count) = (alone, pointer.Offset, bytes);
         }
 
-        _last = place;
+        _last = pointer;
         _inOrder = goesOn ? Math.Min(_inOrder, maxBytes) + Math.Min(bytes, maxBytes) : Math.Min(bytes, maxBytes);
     }
 
     private void Load(ValueFile file, long offset, int bytes)
     {
-        int most = (int)Math.Clamp(file.Length - offset, 0, bytes);
-        if (_part is null || _part.Length < most)
+        int limit = (int)Math.Clamp(file.Length - offset, 0, bytes);
+        if (_part is null || _part.Length < limit)
         {
             _part?.Release();
-            _part = new Block(most);
+            _part = new Block(limit);
         }
 
         (_file, _offset, _count) = (file, offset, 0);
-        try { _count = file.ReadPart(offset, _part.Span[..most]); }
+        try { _count = file.ReadPart(offset, _part.Span[..limit]); }
         catch (IOException e) when (e is DiskException or CorruptFileException)
         {
             // The bad part may lie beyond the requested value, which Find then reads alone.

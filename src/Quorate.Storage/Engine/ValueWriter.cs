@@ -31,7 +31,7 @@ internal sealed class ValueWriter : IDisposable
     public long Bytes => _written + _pending.Length;
 
     // Compresses the value if that saves an eighth. Only the pointer records whether it did.
-    public ValuePlace AddCompressed(ReadOnlySpan<byte> value)
+    public ValuePointer AddCompressed(ReadOnlySpan<byte> value)
     {
         if (!_backoff.TakeTurn()) { return Add(value); }
         _compressed.Clear();
@@ -41,7 +41,7 @@ internal sealed class ValueWriter : IDisposable
     }
 
     // A compressed value needs the hash of its uncompressed bytes.
-    public ValuePlace Add(ReadOnlySpan<byte> value, ulong? hash = null)
+    public ValuePointer Add(ReadOnlySpan<byte> value, ulong? hash = null)
     {
         if (_hashes is not null && Bytes <= uint.MaxValue)
         {
@@ -52,7 +52,7 @@ internal sealed class ValueWriter : IDisposable
         return Append(value);
     }
 
-    private ValuePlace Append(ReadOnlySpan<byte> value)
+    private ValuePointer Append(ReadOnlySpan<byte> value)
     {
         long offset = Bytes;
         ValueFormat.WritePrefix(_pending, Number, offset, value);

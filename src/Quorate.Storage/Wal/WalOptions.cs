@@ -10,7 +10,7 @@ public sealed record WalOptions
     public int SegmentBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>The size of a new log's first segment: 1 MiB by default.</summary>
-    internal int LeastSegmentBytes => Math.Max(16 * 1024, SegmentBytes / 64 / 4096 * 4096);
+    internal int MinSegmentBytes => Math.Max(16 * 1024, SegmentBytes / 64 / 4096 * 4096);
 
     /// <summary>The unit in which the kernel reads a file. It divides the length of every segment.</summary>
     internal int PageBytes { get; init; } = 4096;

@@ -44,9 +44,9 @@ public sealed partial class WriteAheadLog
         {
             TakeJobResult();
             if (_job is not null) { return; }
-            if (_next is null && (HasJobs ? SpareFor(least: 0) : NextBytes) is { } length)
+            if (_next is null && (HasJobs ? SpareFor(minBytes: 0) : NextBytes) is { } length)
             {
-                PrepareSegmentThatFits(length, least: 0);
+                PrepareSegmentThatFits(length, minBytes: 0);
             }
         }
         catch (DiskException e) when (e.Fault == DiskFault.Full)
@@ -62,7 +62,7 @@ public sealed partial class WriteAheadLog
         try
         {
             long nextBytes = _next is null ? NextBytes : 0; // The surplus counts, so that a busy log grows.
-            Tidy(TakeSurplus(), nextBytes);
+            Maintain(TakeSurplus(), nextBytes);
             if (!HasJobs && _chain.Count - 1 >= _options.MaxSegmentsBehind) { CopyOldest(); }
         }
         catch
@@ -78,8 +78,8 @@ public sealed partial class WriteAheadLog
     /// </summary>
     public void EndPeriod()
     {
-        _isShrinking = _mayShorten = _periodBytes < Math.Min(_options.SegmentBytes / 8, _options.LeastSegmentBytes)
-            && DiskBytes > 4 * Math.Max(_options.LeastSegmentBytes, _periodBytes);
+        _isShrinking = _mayShorten = _periodBytes < Math.Min(_options.SegmentBytes / 8, _options.MinSegmentBytes)
+            && DiskBytes > 4 * Math.Max(_options.MinSegmentBytes, _periodBytes);
         _periodBytes = 0;
     }
 
@@ -109,7 +109,7 @@ public sealed partial class WriteAheadLog
     private bool TryDeleteSpares()
     {
         if (_free.Count == 0) { return false; }
-        Tidy([.. _free]);
+        Maintain([.. _free]);
         _free.Clear();
         return true;
     }
@@ -122,7 +122,7 @@ public sealed partial class WriteAheadLog
         _own.Clear();
         _state.AddCheckpointTo(_own);
         long live = _state.Shards.Sum(static shard => shard.Runs.Sum(static run => run.Bytes));
-        long length = Math.Max(_options.LeastSegmentBytes, ((3 * (live + _own.Bytes)) + 8191) / 4096 * 4096);
+        long length = Math.Max(_options.MinSegmentBytes, ((3 * (live + _own.Bytes)) + 8191) / 4096 * 4096);
         if (length > _options.SegmentBytes || DiskBytes <= 4 * length) { return false; }
         WalSegment? longer = _next;
         try
@@ -164,7 +164,7 @@ public sealed partial class WriteAheadLog
 
     // As large as all existing segments together, up to SegmentBytes, so that a small log does not preallocate 128 MiB.
     private long OrdinaryBytes =>
-        Math.Clamp(Math.Max(DiskBytes, 2 * _lateBytes), _options.LeastSegmentBytes, _options.SegmentBytes);
+        Math.Clamp(Math.Max(DiskBytes, 2 * _lateBytes), _options.MinSegmentBytes, _options.SegmentBytes);
 
     // After a shortage the segments grow by doubling, so that the next one does not take all the room that was freed.
     private long NextBytes => _isShortOfSpace ? Math.Min(OrdinaryBytes, 2 * Current.Length) : OrdinaryBytes;
@@ -186,8 +186,8 @@ public sealed partial class WriteAheadLog
     // Makes the next segment current. It has room for the checkpoint in _own and this many more bytes.
     private void OpenNext(long bytes)
     {
-        long least = BatchHeader.Padded(BodyBytesOf(_own)) + bytes + BatchHeader.Padded(0);
-        if (_next is not null && _next.Length < least)
+        long minBytes = BatchHeader.Padded(BodyBytesOf(_own)) + bytes + BatchHeader.Padded(0);
+        if (_next is not null && _next.Length < minBytes)
         {
             _free.Add(_next);
             _next = null;
@@ -198,12 +198,12 @@ public sealed partial class WriteAheadLog
             // A write does not wait for a long segment that is late.
             TakeJobResult();
             _lateBytes = _job?.Created?.Length ?? _lateBytes;
-            long wanted = HasJobs ? SpareFor(least) ?? _options.LeastSegmentBytes : NextBytes;
-            long length = Math.Max(wanted, (least + 4095) / 4096 * 4096);
+            long wanted = HasJobs ? SpareFor(minBytes) ?? _options.MinSegmentBytes : NextBytes;
+            long length = Math.Max(wanted, (minBytes + 4095) / 4096 * 4096);
             Invariant.Holds(length <= int.MaxValue, $"a segment of {length} bytes");
             if (length > _options.SegmentBytes) { Probes.LargeSegment.Hit(); }
-            PrepareSegmentThatFits(length, least);
-            if (!HasJobs) { Tidy(TakeSurplus()); }
+            PrepareSegmentThatFits(length, minBytes);
+            if (!HasJobs) { Maintain(TakeSurplus()); }
         }
 
         if (_file is not null) { _unsynced.Add(_file); }
@@ -215,7 +215,7 @@ public sealed partial class WriteAheadLog
     }
 
     // On a full disk any segment that is long enough will do: a spare one of another length, or else a short new one.
-    private void PrepareSegmentThatFits(long wanted, long least)
+    private void PrepareSegmentThatFits(long wanted, long minBytes)
     {
         try
         {
@@ -227,8 +227,8 @@ public sealed partial class WriteAheadLog
         {
             bool wasOutOfSpace = _isOutOfSpace || _file is null;
             (_isShortOfSpace, _isOutOfSpace) = (true, true);
-            long length = _free.Where(segment => segment.Length >= least).Min(segment => (long?)segment.Length)
-                ?? Math.Max(_options.LeastSegmentBytes, (least + 4095) / 4096 * 4096);
+            long length = _free.Where(segment => segment.Length >= minBytes).Min(segment => (long?)segment.Length)
+                ?? Math.Max(_options.MinSegmentBytes, (minBytes + 4095) / 4096 * 4096);
             if (length == wanted) { throw; }
             PrepareSegment(length);
             _isOutOfSpace = wasOutOfSpace;
@@ -259,10 +259,10 @@ public sealed partial class WriteAheadLog
     }
 
     // The length of a spare segment that can be the next one. The file of a job has no sequence number yet.
-    private long? SpareFor(long least)
+    private long? SpareFor(long minBytes)
     {
         long wanted = NextBytes;
-        return _free.Find(one => one.Length >= least && (one.Length == wanted || one.Sequence == 0))?.Length;
+        return _free.Find(one => one.Length >= minBytes && (one.Length == wanted || one.Sequence == 0))?.Length;
     }
 
     private void TakeJobResult()
@@ -289,7 +289,7 @@ public sealed partial class WriteAheadLog
         return surplus;
     }
 
-    private void Tidy(WalSegment[] surplus, long nextBytes = 0)
+    private void Maintain(WalSegment[] surplus, long nextBytes = 0)
     {
         if (!HasJobs)
         {

@@ -12,7 +12,7 @@ public sealed class RecordCacheTests
     [Fact]
     public void A_deleted_range_leaves_records_of_other_kinds()
     {
-        var cache = new RecordCache(RecordCache.LeastBytes, sequence: 1);
+        var cache = new RecordCache(RecordCache.MinBytes, sequence: 1);
         foreach (string key in (string[])["kind1", "kine1"]) { cache.Add(HashOf(key), 2, EngineWorld.Bytes(key), "value"u8); }
         Assert.Equal((true, true), (IsThere("kind1", 2), IsThere("kine1", 2)));
         cache.WrittenRange("kind0"u8, "kind9"u8, sequence: 3);
@@ -79,7 +79,7 @@ public sealed class RecordCacheTests
     [Fact]
     public void Lost_records_of_rewritten_keys_do_not_ask_for_more_memory()
     {
-        var cache = new RecordCache(RecordCache.LeastBytes, sequence: 1);
+        var cache = new RecordCache(RecordCache.MinBytes, sequence: 1);
         byte[] value = new byte[108];
         byte[][] keys = [.. Enumerable.Range(0, 5500).Select(static i => EngineWorld.Bytes($"{i}"))];
         foreach (byte[] key in keys) { cache.Add(RecordCache.HashOf(key), sequence: 1, key, value); }

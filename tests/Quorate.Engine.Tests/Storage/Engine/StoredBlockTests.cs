@@ -48,7 +48,7 @@ public sealed class StoredBlockTests
         var packed = new ByteWriter();
         packed.VarUInt((ulong)text.Length);
         packed.Raw(Convert.FromHexString(hex));
-        Assert.Null(OpenAs(packed.ToArray(), StoredBlock.Packed, out byte[] same));
+        Assert.Null(OpenAs(packed.ToArray(), StoredBlock.Compressed, out byte[] same));
         Assert.Equal(text, Encoding.UTF8.GetString(same));
     }
 
@@ -91,7 +91,7 @@ public sealed class StoredBlockTests
             int length = bytes.Length + random.Below(3) - 1;
             damaged.VarUInt((ulong)length);
             damaged.Raw(packed);
-            if (OpenAs(damaged.ToArray(), StoredBlock.Packed, out byte[] found) is not null) { refused++; }
+            if (OpenAs(damaged.ToArray(), StoredBlock.Compressed, out byte[] found) is not null) { refused++; }
             else { Assert.Equal(length, found.Length); }
         }
 
@@ -116,7 +116,7 @@ public sealed class StoredBlockTests
             var lie = new ByteWriter();
             lie.VarUInt(length);
             lie.Raw(packed);
-            Assert.Contains(words, OpenAs(lie.ToArray(), StoredBlock.Packed, out _), StringComparison.Ordinal);
+            Assert.Contains(words, OpenAs(lie.ToArray(), StoredBlock.Compressed, out _), StringComparison.Ordinal);
         }
 
         Assert.Contains("kind 9", OpenAs(text, 9, out _), StringComparison.Ordinal);
@@ -161,7 +161,7 @@ public sealed class StoredBlockTests
     private static ByteWriter Pack(ReadOnlySpan<byte> bytes, out BlockHandle handle)
     {
         var file = new ByteWriter();
-        handle = StoredBlock.Write(file, 7, 0, bytes, TableFormat.MarkedVersion, packs: true);
+        handle = StoredBlock.Write(file, 7, 0, bytes, TableFormat.MarkedVersion, compresses: true);
         return file;
     }
 

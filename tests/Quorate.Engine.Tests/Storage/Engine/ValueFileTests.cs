@@ -51,11 +51,11 @@ public sealed class ValueFileTests
         };
         using var writer = new ValueWriter(disk, "values", number: 1);
         int[] lengths = [1000, 1000, 200_000, 1000];
-        ValuePlace[] places = [.. lengths.Select(length => writer.Add(Enumerable.Repeat((byte)7, length).ToArray()))];
+        ValuePointer[] places = [.. lengths.Select(length => writer.Add(Enumerable.Repeat((byte)7, length).ToArray()))];
         writer.Finish();
         Assert.Equal((3, 200_000), (writes.Count, writes[1]));
         byte[] file = disk.ReadAll(Assert.Single(disk.Files()));
-        foreach ((ValuePlace place, int length) in places.Zip(lengths))
+        foreach ((ValuePointer place, int length) in places.Zip(lengths))
         {
             ReadOnlySpan<byte> stored = file.AsSpan((int)place.Offset, ValueFormat.PrefixBytes + length);
             Assert.Null(ValueFormat.CheckValue(stored, number: 1, place.Offset));

@@ -189,7 +189,7 @@ public sealed class WriteAheadLogTests
             long before = _disk.UsedBytes();
             WriteSync(log);
             log.PrepareNext();
-            Assert.InRange(_disk.UsedBytes() - before, 0, options.LeastSegmentBytes);
+            Assert.InRange(_disk.UsedBytes() - before, 0, options.MinSegmentBytes);
             if (i % writesPerJob == 0 && jobs.TryDequeue(out SegmentJob? job))
             {
                 job.Run();
