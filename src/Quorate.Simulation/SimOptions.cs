@@ -306,7 +306,11 @@ public sealed record SimOptions
             Wal = Wal,
 
             // No reply and no hash may depend on where a replica keeps its values.
-            Engine = Engine with { LargeValueBytes = new[] { 24, Engine.LargeValueBytes, 1 }[node.Value % 3] },
+            Engine = Engine with
+            {
+                LargeValueBytes = new[] { 24, Engine.LargeValueBytes, 1 }[node.Value % 3],
+                ChecksKeyOrder = ChecksEachChange,
+            },
             LogRetainBytes = LogRetainBytes,
             CatchUpLogBytes = CatchUpLogBytes,
             FlushEntries = FlushEntries,

@@ -66,6 +66,9 @@ public sealed record EngineOptions
     /// </summary>
     public int ManifestBytes { get; init; } = 1024 * 1024;
 
+    /// <summary>True if jobs check the order of every key that they write, as in simulations. Default: false.</summary>
+    internal bool ChecksKeyOrder { get; init; }
+
     /// <summary>Counts the rows that are read. Default: null, nothing counts them.</summary>
     internal ReadCounter? Counter { get; init; }
 

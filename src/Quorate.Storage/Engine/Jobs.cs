@@ -220,6 +220,8 @@ internal sealed class ManifestJob : EngineJob
 
     public TableChange Change { get; }
 
+    public TableSet Before => _before;
+
     // False if the tables hold spilled writes that no publish completes. The change is then made in memory only.
     public bool IsDurable { get; init; } = true;
 
@@ -229,6 +231,7 @@ internal sealed class ManifestJob : EngineJob
     public override void Run()
     {
         TableSet next = _next = _before.With(Change.Removed, Change.Added);
+        next.CheckInvariants(_nextFile);
         if (IsDurable) { Write(next); }
         else { _writer.Skip(); }
         next.FindHiddenParts(_options);

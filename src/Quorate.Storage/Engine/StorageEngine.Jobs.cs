@@ -18,7 +18,7 @@ public sealed partial class StorageEngine
     private TableSet _tables;
     private TableSet? _durable; // The manifest's tables, while spilled writes keep it behind _tables.
     private TableSet? _settled; // The last set of tables that needed no compaction by size.
-    private ulong _nextFile;
+    private ulong _nextFile;    // Exceeds the number of every file and reservation. It never decreases.
 
     // The file numbers from _level0Next up to _level0End are reserved just below that of the running flush. Outputs in
     // level 0 take them, because that level is ordered by number and their data is older than the flush's.
@@ -30,12 +30,12 @@ public sealed partial class StorageEngine
     private int _reclaimLevel = TableSet.LevelCount; // The level that it is compacting; LevelCount if none is running.
     private ulong _reclaimBefore; // That level's files with lower numbers remain to be compacted.
     private ulong _reclaimStart;  // The same limit for the lowest level in use.
-    private long _heldBytes;
+    private long _heldBytes; // The size of the retired files that are not deleted yet. Never negative.
     private long _writtenBytes; // Since the last LookForGarbage, once ActiveBytes is added.
     private bool _isFlushing;    // Set from the start of the job until its edit is installed, like _isCompacting.
-    private bool _isCompacting;
+    private bool _isCompacting;  // At most one change that removes tables is in progress.
     private bool _wasPurgeLast;
-    private bool _isEditing;
+    private bool _isEditing;     // A ManifestJob is running. Only its completion changes _tables.
     private bool _hasEditFailed;
     private bool _isCleaning;
 
@@ -171,6 +171,9 @@ public sealed partial class StorageEngine
     // Queues the active memtable for a flush, and starts a new one.
     private void Rotate()
     {
+        Invariant.Holds(
+            _sequence == _publishedSequence || IsSpilling,
+            $"a memtable ends at write {_sequence}, but the last publish at {_publishedSequence}");
         _flushRequested = false;
         _writtenBytes += ActiveBytes;
         _waiting.Add((_active, Applied));
@@ -374,6 +377,9 @@ public sealed partial class StorageEngine
     {
         if (TakeOutputs(job.Outputs, failed))
         {
+            // Level 0 is ordered by file number, and this file has the newest data.
+            ulong newest = _tables.Levels[0] is [var table0, ..] ? table0.Info.Number : 0;
+            Invariant.Holds(newest < job.Outputs.FirstNumber, $"flush {job.Outputs.FirstNumber} after table {newest}");
             FlushedBytes += job.Outputs.Bytes;
             _pending.Add(new TableChange([], [.. job.Outputs.Tables.Select(table => (0, table))], job.Position));
         }
@@ -422,6 +428,7 @@ public sealed partial class StorageEngine
     private void CompleteManifest(ManifestJob job, bool failed)
     {
         TableChange change = job.Change;
+        Invariant.Holds(_isEditing && job.Before == _tables, $"a manifest edit is based on outdated tables");
         (_isEditing, _hasEditFailed) = (false, failed);
         if (_isDisposed)
         {
@@ -440,6 +447,9 @@ public sealed partial class StorageEngine
         if (change.Position is { } position)
         {
             Invariant.Holds(_waiting[0].Position == position, $"flushed up to {position}, expected {_waiting[0].Position}");
+            Invariant.Holds(
+                _isFlushing && Flushed.Index <= position.Index && position.Index <= Applied.Index,
+                $"a flush up to {position}; flushed {Flushed}, applied {Applied}, flushing {_isFlushing}");
             flushed = _waiting[0].Table;
             _waiting.RemoveAt(0);
             _spilled.Remove(flushed);
@@ -447,6 +457,7 @@ public sealed partial class StorageEngine
             _isFlushing = false;
         }
 
+        Invariant.Holds(change.Removed.Count == 0 || _isCompacting, $"tables are removed without a compaction");
         if (change.Removed.Count > 0) { _isCompacting = false; }
         foreach (TableFile table in change.Removed)
         {
@@ -484,6 +495,7 @@ public sealed partial class StorageEngine
     {
         _isCleaning = false;
         if (!failed) { _heldBytes -= job.Files.Sum(static file => file.Length); }
+        Invariant.Holds(_heldBytes >= 0, $"{-_heldBytes} more bytes were deleted than retired");
         if (!failed || _isDisposed) { return; }
         using (Exclusive.Enter(_gate)) { _unused.AddRange(job.Files); }
         _leftOver.AddRange(job.Numbers);

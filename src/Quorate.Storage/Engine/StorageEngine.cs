@@ -24,13 +24,13 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     // Only the owner writes these fields, and it does so under _gate.
     private ReadState _state;
     private ReadState? _publishedState; // What views get during a spill, because files cannot hide unpublished writes.
-    private ulong _publishedSequence;
+    private ulong _publishedSequence; // The last write that views see. Invariant: _publishedSequence <= _sequence.
     private DeadRuns? _publishedDead;
     private bool _isDisposed;
 
     private readonly SuspendedReads _suspended = new();
     private MemTable _active;
-    private ulong _sequence;
+    private ulong _sequence; // The last write. It restarts at 0 on opening, because files have no sequence numbers.
 
     private StorageEngine(EngineContext context, ManifestWriter manifest, ManifestState recovered, TableSet tables)
     {
@@ -50,7 +50,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         context.Publishes.Add(Applied.Index, sequence: 0);
     }
 
-    /// <summary>Last published position.</summary>
+    /// <summary>The last published position. Its index never decreases.</summary>
     public LogPosition Applied { get; private set; }
 
     /// <summary>
@@ -67,7 +67,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>The feature level that all members support. It decides which formats new files may have.</summary>
     public int Level { get; set; } = FeatureLevel.First;
 
-    /// <summary>Last position that is durable in files.</summary>
+    /// <summary>The last durable position. Its index never decreases or exceeds the applied one.</summary>
     public LogPosition Flushed { get; private set; }
 
     /// <summary>Bytes in memory that are not in files yet.</summary>

@@ -46,6 +46,7 @@ internal sealed class EntryRun(WalSegment segment, ulong first, ulong last, long
 
     public void Cut(ulong first, ulong last)
     {
+        Invariant.Holds(First <= first && first <= last && last <= Last, $"{first}..{last} of {First}..{Last}");
         Bytes = (long)((UInt128)Bytes * (last - first + 1) / (Last - First + 1));
         First = first;
         Last = last;
@@ -166,7 +167,9 @@ internal sealed class WalShard(ShardId id)
 
     private void RemoveRun(int at)
     {
-        Runs[at].Segment.NeededRuns--;
+        WalSegment segment = Runs[at].Segment;
+        Invariant.Holds(segment.NeededRuns > 0, $"{id}: segment {segment.Sequence} does not count its run");
+        segment.NeededRuns--;
         Runs.RemoveAt(at);
     }
 }

@@ -19,17 +19,17 @@ public sealed partial class WriteAheadLog : IDisposable
     private readonly WalState _state;
     private readonly BatchCipher? _cipher;
 
-    private readonly List<WalSegment> _chain;
-    private readonly List<WalSegment> _free;
+    private readonly List<WalSegment> _chain;    // The log's segments, oldest first. Batches go to the last one.
+    private readonly List<WalSegment> _free;     // Reusable segments. None of them holds a live entry.
     private readonly List<IFile> _unsynced = []; // Files of earlier segments with bytes that no sync has covered yet.
     private readonly WalBatch _own = new();      // Checkpoints, copies and the closing batch.
 
     private volatile string[] _paths = [];
     private IFile? _file;
-    private WalPosition _end;
-    private WalPosition _synced;
-    private ulong _firstLive;
-    private ulong _highestSequence;
+    private WalPosition _end;       // The end of the last written batch. It never decreases.
+    private WalPosition _synced;    // Everything before it is durable. Invariant: _synced <= _end.
+    private ulong _firstLive;       // The first needed segment, as of the last header. It never decreases.
+    private ulong _highestSequence; // No segment has a higher number, and numbers are never reused.
     private long _unsyncedBytes;
     private long _bytesPerSync; // A moving average.
     private bool _failed;
@@ -229,8 +229,11 @@ public sealed partial class WriteAheadLog : IDisposable
     private void Append(WalBatch batch, BatchFlags flags)
     {
         while (_chain[_firstInChain].NeededRuns == 0 && _firstInChain < _chain.Count - 1) { _firstInChain++; }
-        _firstLive = _chain[_firstInChain].Sequence;
+        ulong firstLive = _chain[_firstInChain].Sequence;
+        Invariant.Holds(firstLive >= _firstLive, $"segment {firstLive} is needed again, after {_firstLive}");
+        _firstLive = firstLive;
         var position = new WalPosition(Current.Sequence, Current.End);
+        Invariant.Holds(_synced <= _end && _end <= position, $"a batch at {position}, end {_end}, synced {_synced}");
         var header = new BatchHeader
         {
             Version = _cipher is null ? BatchHeader.CurrentVersion : BatchHeader.EncryptedVersion,
@@ -244,6 +247,7 @@ public sealed partial class WriteAheadLog : IDisposable
             BodyBytes = (uint)BodyBytesOf(batch),
             BodyCrc = batch.SealRecords(),
         };
+        Invariant.Holds(header.End <= Current.Length, $"a batch ends at {header.End} of {Current.Length} bytes");
         int bytes = BytesToWrite(position.Offset, header.End);
         _file!.Write(
             position.Offset, _cipher is null ? batch.Seal(header, bytes) : _cipher.Encrypt(header, batch.Body, bytes));
@@ -278,7 +282,12 @@ public sealed partial class WriteAheadLog : IDisposable
 
         // The batch that says these segments are not needed is durable now: their files may be reused.
         if (_firstInChain == 0) { return; }
-        _free.AddRange(_chain[.._firstInChain]);
+        foreach (WalSegment freed in _chain[.._firstInChain])
+        {
+            Invariant.Holds(freed.NeededRuns == 0, $"segment {freed.Sequence} is freed with {freed.NeededRuns} runs");
+            _free.Add(freed);
+        }
+
         _chain.RemoveRange(0, _firstInChain);
         _firstInChain = 0;
         PublishPaths();

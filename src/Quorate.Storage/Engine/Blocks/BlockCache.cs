@@ -178,7 +178,7 @@ public sealed class BlockCache
         private readonly Stack<int> _empty = [];
         private readonly object _gate = new();
         private int _hand;
-        private long _reservedBytes;
+        private long _reservedBytes; // The part of Bytes that belongs to engines with a reserve.
 
         // After the budget is lowered, the next Add evicts the excess.
         public long Budget { get; set; } = budget;
@@ -293,6 +293,7 @@ public sealed class BlockCache
             Block block = slot.Block!;
             Bytes -= slot.Bytes;
             if (slot.Key.HasReserve) { _reservedBytes -= slot.Bytes; }
+            Invariant.Holds(_reservedBytes >= 0 && _reservedBytes <= Bytes, $"{_reservedBytes} of {Bytes} bytes");
             _slotOf.Remove(slot.Key);
             _empty.Push(at);
             slots[at] = default;

@@ -19,7 +19,7 @@ internal sealed class Reclaimer(EngineOptions options)
 
     private readonly Queue<ulong> _victims = [];
     private readonly ValueCollector _values = new(options);
-    private Step _step;
+    private Step _step; // Wait exactly while a survey is running.
     private LogIndex _flushThrough;
     private int _part = MaxPart;
     private long _surveyedBytes;
@@ -129,6 +129,7 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <summary>Takes the result of a survey. Returns true if the engine has to flush what it has applied.</summary>
     public bool Surveyed(SurveyJob job, bool failed, LogIndex applied)
     {
+        Invariant.Holds(_step == Step.Wait, $"a survey ends in step {_step}");
         if (failed)
         {
             (_step, _isWanted) = (Step.None, true);

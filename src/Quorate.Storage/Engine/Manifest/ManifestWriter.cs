@@ -10,9 +10,9 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
 {
     private readonly ByteWriter _buffer = new();
     private ulong _generation;
-    private long _end;
-    private bool _mustReplace = true;
-    private long _firstEnd;
+    private long _end; // The offset for the next edit, a multiple of the page size. All before it is durable.
+    private bool _mustReplace = true; // False only while the file is known to hold every edit so far.
+    private long _firstEnd; // The size when the file was opened or rewritten. It doubles before the next rewrite.
 
     public long Bytes => _end;
 

@@ -30,7 +30,7 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     // The deleted ranges to write. Each output gets the part within its bounds.
     public KeyRanges Ranges { get; set; } = KeyRanges.None;
 
-    // How many file numbers are in use. If the job fails, the files with those numbers are deleted.
+    // How many of the reserved numbers are in use. If the job fails, the files with those numbers are deleted.
     public int Begun { get; private set; }
 
     public List<TableFile> Tables { get; } = [];
@@ -116,6 +116,7 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
 
     private TableWriter TableFor(ReadOnlySpan<byte> key, long endAtBytes)
     {
+        if (context.Options.ChecksKeyOrder) { CheckOrder(key); }
         while (_passed < Skipped.Length && key.SequenceCompareTo(Skipped[_passed].Info.Smallest) >= 0)
         {
             TableInfo skipped = Skipped[_passed++].Info;
@@ -156,10 +157,18 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
         || (_isLower && _streak / 4 >= MaxStreak)
         || !key.StartsWith(EngineFiles.FilterPrefix(context.Keys.FilterPrefixLength, _writer.LastKey));
 
-    private TableWriter Begin() => new(
-        context.Files, context.Directory, firstNumber + (ulong)Begun++, context.Options, context.Keys, level,
-        mayHaveMore: !Ranges.IsEmpty || context.Keys.IsBulk is not null || context.SeparatesLargeValues
-            || _values.All.Any());
+    private TableWriter Begin()
+    {
+        Invariant.Holds(Begun < reserved, $"a job needs more than its {reserved} file numbers from {firstNumber}");
+        return new(
+            context.Files, context.Directory, firstNumber + (ulong)Begun++, context.Options, context.Keys, level,
+            mayHaveMore: !Ranges.IsEmpty || context.Keys.IsBulk is not null || context.SeparatesLargeValues
+                || _values.All.Any());
+    }
+
+    private void CheckOrder(ReadOnlySpan<byte> key) => Invariant.Holds(
+        _writer is null ? key.SequenceCompareTo(_from) >= 0 : key.SequenceCompareTo(_writer.LastKey) > 0,
+        $"key {Convert.ToHexString(key)} is out of order in level {level}");
 
     // Writes the records and deleted ranges before a key that are in no finished file yet. An empty key means all.
     private void EndBefore(ReadOnlySpan<byte> key)

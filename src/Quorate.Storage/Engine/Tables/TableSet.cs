@@ -143,6 +143,24 @@ internal sealed class TableSet : Shared
         return low;
     }
 
+    // Recovery would reject a manifest that breaks these rules, so an edit checks them before it is written.
+    public void CheckInvariants(ulong nextFile)
+    {
+        for (int level = 0; level < LevelCount; level++)
+        {
+            TableInfo? previous = null;
+            foreach (TableFile file in Levels[level])
+            {
+                TableInfo table = file.Info;
+                Invariant.Holds(table.Number < nextFile, $"table {table.Number}, but the next number is {nextFile}");
+                Invariant.Holds(
+                    level == 0 || previous is null || previous.End.AsSpan().SequenceCompareTo(table.Smallest) <= 0,
+                    $"tables {previous?.Number} and {table.Number} overlap in level {level}");
+                previous = table;
+            }
+        }
+    }
+
     // Reads files, and must run before the set is shared.
     public void FindHiddenParts(EngineOptions options)
     {
@@ -156,6 +174,8 @@ internal sealed class TableSet : Shared
     {
         var levels = new List<TableFile>[LevelCount];
         for (int level = 0; level < LevelCount; level++) { levels[level] = [.. Levels[level].Where(table => !removed.Contains(table))]; }
+        int missing = removed.Count - (Levels.Sum(static all => all.Length) - levels.Sum(static kept => kept.Count));
+        Invariant.Holds(missing == 0, $"{missing} of {removed.Count} removed tables are not in the set");
         foreach ((int level, TableFile table) in added) { levels[level].Add(table); }
         return Of(levels, Values.With(removed, added.Select(static entry => entry.Table)));
     }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
@@ -92,6 +93,7 @@ internal sealed class LiveValues
             while (at < _files.Length && _files[at].File.Number < number) { files.Add(_files[at++]); }
             long live = change;
             if (at < _files.Length && _files[at].File.Number == number) { live += _files[at++].Live; }
+            Invariant.Holds(live >= 0, $"value file {number} has {live} live bytes");
             if (live > 0) { files.Add((file, live)); }
         }
 

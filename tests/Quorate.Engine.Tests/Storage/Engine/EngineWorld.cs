@@ -25,10 +25,10 @@ internal sealed class EngineWorld : IDisposable
 
     public EngineWorld(EngineOptions options, SimDisk? disk = null)
     {
-        Options = options;
+        Options = options with { ChecksKeyOrder = true };
         Disk = disk ?? new();
         _published = new() { [0] = new() };
-        Engine = StorageEngine.Open(Disk, "shard", options, Keys);
+        Engine = StorageEngine.Open(Disk, "shard", Options, Keys);
     }
 
     // The same history on a disk that has been through a crash.
