@@ -1,0 +1,313 @@
+using System.Runtime.InteropServices;
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// A cache of verified blocks in native memory, shared by all engines and threads of a node. It evicts with a clock:
+/// each hit gives a block one more chance, up to three, and each pass of the clock hand takes one away. A block enters
+/// with no chance from a scan and with one from a point read, so scans mostly evict other scans. Blocks of engines with
+/// <see cref="EngineKeys.HasCacheReserve"/> are spared while they fill an eighth or less.
+/// </summary>
+/// <remarks>
+/// Generalized CLOCK (Smith, "Sequentiality and prefetching in database systems", 1978) approximates LRU, but a hit
+/// changes only one counter. An evicted block stays in memory until its last reader releases it, and does not count
+/// toward the budget meanwhile.
+/// </remarks>
+public sealed class BlockCache
+{
+    private const int ShardCount = 16; // Reduces lock contention.
+    private const int MaxLentPart = 4;
+    private const int KeptPart = 4;
+    private const int ReservedPart = 8;
+    private const ulong ReservedFile = 1UL << 63;
+    private const int MaxChances = 3;
+    private const int ScorePerMiss = 16; // A hit subtracts 1, so the score grows above a miss rate of 1 in 17.
+    private const int HighMissScore = 8 * ScorePerMiss;
+    private const int MaxMissScore = 8 * HighMissScore;
+
+    private readonly Shard[] _shards = new Shard[ShardCount];
+    private readonly object _gate = new();
+    private ulong _files;
+    private readonly long _bytes;
+    private long _lent;
+    private long _yielded;
+    private int _missScore; // Only a hint: it is not synchronized, so updates may be lost or late.
+
+    /// <summary>Creates an empty cache.</summary>
+    /// <param name="bytes">The capacity in bytes; 0 disables caching.</param>
+    public BlockCache(long bytes)
+    {
+        Invariant.Holds(bytes >= 0, $"a cache of {bytes} bytes");
+        _bytes = bytes;
+        for (int i = 0; i < ShardCount; i++) { _shards[i] = new Shard(bytes / ShardCount); }
+    }
+
+    /// <summary>The total size of the cached blocks.</summary>
+    public long Bytes
+    {
+        get
+        {
+            long sum = 0;
+            foreach (Shard shard in _shards) { sum += shard.Bytes; }
+            return sum;
+        }
+    }
+
+    /// <summary>
+    /// The number of cache hits. Like <see cref="Misses"/>, it excludes the reads of background jobs.
+    /// </summary>
+    public long Hits
+    {
+        get
+        {
+            long sum = 0;
+            foreach (Shard shard in _shards) { sum += shard.Hits; }
+            return sum;
+        }
+    }
+
+    /// <summary>The number of cache misses.</summary>
+    public long Misses
+    {
+        get
+        {
+            long sum = 0;
+            foreach (Shard shard in _shards) { sum += shard.Misses; }
+            return sum;
+        }
+    }
+
+    /// <summary>True while the recent miss rate is high enough for prefetching from disk to pay.</summary>
+    public bool MissesOften => _missScore >= HighMissScore;
+
+    private long ShardBudget => Math.Max(_bytes - _lent - _yielded, (_bytes - _lent) / KeptPart) / ShardCount;
+
+    /// <summary>
+    /// Leaves this many bytes of the budget unused from now on, but keeps at least a quarter. Thread-safe.
+    /// </summary>
+    public void Yield(long bytes)
+    {
+        using (Exclusive.Enter(_gate))
+        {
+            _yielded = bytes;
+            foreach (Shard shard in _shards) { shard.Resize(ShardBudget); }
+        }
+    }
+
+    // Changes the part of the budget that a record cache borrows. Returns false if too much would be lent.
+    internal bool TryLend(long before, long now)
+    {
+        using (Exclusive.Enter(_gate))
+        {
+            if (now > before && _lent - before + now > _bytes / MaxLentPart) { return false; }
+            _lent += now - before;
+            foreach (Shard shard in _shards) { shard.Budget = ShardBudget; }
+            return true;
+        }
+    }
+
+    // Returns a cache id for one open file, because file numbers are not unique across engines.
+    internal ulong NewFile(bool hasReserve)
+    {
+        using (Exclusive.Enter(_gate)) { return ++_files | (hasReserve ? ReservedFile : 0); }
+    }
+
+    // Returns the block with a reference for the caller, or null. A job's lookup counts as neither a hit nor a miss,
+    // and gives the block no further chance.
+    internal Block? Find(ulong file, long offset, bool isPassed = false)
+    {
+        var key = new BlockKey(file, offset);
+        Block? found = ShardOf(key).Find(key, isPassed);
+        if (isPassed) { return found; }
+        int score = _missScore;
+        if (found is null) { _missScore = Math.Min(score + ScorePerMiss, MaxMissScore); }
+        else if (score > 0) { _missScore = score - 1; }
+        return found;
+    }
+
+    // Does not count as a use.
+    internal bool Contains(ulong file, long offset)
+    {
+        var key = new BlockKey(file, offset);
+        return ShardOf(key).Contains(key);
+    }
+
+    // The pool that provides the memory for reading this block.
+    internal BlockPool PoolFor(ulong file, long offset) => ShardOf(new BlockKey(file, offset)).Pool;
+
+    // The cache takes its own reference.
+    internal void Add(ulong file, long offset, Block block, bool isScanned, int overhead = 0)
+    {
+        var key = new BlockKey(file, offset);
+        ShardOf(key).Add(key, block, isScanned ? 0 : 1, block.Capacity + overhead);
+    }
+
+    // Drops the blocks of a file that is never read again. It takes the lock once per block, so readers wait little.
+    internal void DropFile(ulong file)
+    {
+        foreach (Shard shard in _shards)
+        {
+            while (shard.TakeBlockOf(file) is { } block) { block.Release(); }
+        }
+    }
+
+    private Shard ShardOf(BlockKey key) => _shards[key.Mixed >> 60];
+
+    private readonly record struct BlockKey(ulong File, long Offset)
+    {
+        public bool HasReserve => File >= ReservedFile;
+
+        public ulong Mixed => unchecked(((File * 0x9E3779B97F4A7C15) ^ (ulong)Offset) * 0xD1B54A32D192ED03);
+    }
+
+    private sealed class KeyComparer : IEqualityComparer<BlockKey>
+    {
+        public bool Equals(BlockKey x, BlockKey y) => x.File == y.File && x.Offset == y.Offset;
+
+        public int GetHashCode(BlockKey obj) => unchecked((int)(obj.Mixed >> 20));
+    }
+
+    private sealed class Shard(long budget)
+    {
+        private const int NoSlot = -1;
+
+        private readonly Dictionary<BlockKey, int> _slotOf = new(new KeyComparer());
+        private readonly Dictionary<ulong, int> _newestOf = []; // By file: the head of the list of its slots.
+        private readonly List<Slot> _slots = [];
+        private readonly Stack<int> _empty = [];
+        private readonly object _gate = new();
+        private int _hand;
+        private long _reservedBytes; // The part of Bytes that belongs to engines with a reserve.
+
+        // After the budget is lowered, the next Add evicts the excess.
+        public long Budget { get; set; } = budget;
+
+        public BlockPool Pool { get; } = new();
+
+        public long Bytes { get; private set; }
+
+        public long Hits { get; private set; }
+
+        public long Misses { get; private set; }
+
+        public void Resize(long bytes)
+        {
+            using (Exclusive.Enter(_gate))
+            {
+                Budget = bytes;
+                while (Bytes > bytes) { EvictOne(); }
+            }
+        }
+
+        public bool Contains(BlockKey key)
+        {
+            using (Exclusive.Enter(_gate)) { return _slotOf.ContainsKey(key); }
+        }
+
+        public Block? Find(BlockKey key, bool isPassed)
+        {
+            using (Exclusive.Enter(_gate))
+            {
+                if (!_slotOf.TryGetValue(key, out int at))
+                {
+                    if (!isPassed) { Misses++; }
+                    return null;
+                }
+
+                ref Slot slot = ref CollectionsMarshal.AsSpan(_slots)[at];
+                if (!isPassed)
+                {
+                    Hits++;
+                    slot.Chances = Math.Min(slot.Chances + 1, MaxChances);
+                }
+
+                slot.Block!.Acquire();
+                return slot.Block;
+            }
+        }
+
+        public void Add(BlockKey key, Block block, int chances, int bytes)
+        {
+            long budget = Budget; // Read once: another thread may lower it, and eviction must terminate.
+            if (bytes > budget) { return; }
+            using (Exclusive.Enter(_gate))
+            {
+                if (_slotOf.ContainsKey(key)) { return; } // Two readers missed it at once.
+                while (Bytes + bytes > budget) { EvictOne(); }
+                Bytes += bytes;
+                if (key.HasReserve) { _reservedBytes += bytes; }
+                block.Acquire();
+                int older = _newestOf.GetValueOrDefault(key.File, NoSlot);
+                var slot = new Slot { Key = key, Block = block, Chances = chances, Older = older, Newer = NoSlot };
+                slot.Bytes = bytes;
+                if (_empty.TryPop(out int at)) { _slots[at] = slot; }
+                else
+                {
+                    at = _slots.Count;
+                    _slots.Add(slot);
+                }
+
+                _slotOf.Add(key, at);
+                _newestOf[key.File] = at;
+                if (older != NoSlot) { CollectionsMarshal.AsSpan(_slots)[older].Newer = at; }
+            }
+        }
+
+        // Removes a block of the file, if there is one. The caller gets the cache's reference.
+        public Block? TakeBlockOf(ulong file)
+        {
+            using (Exclusive.Enter(_gate)) { return _newestOf.TryGetValue(file, out int at) ? Take(at) : null; }
+        }
+
+        private void EvictOne()
+        {
+            Span<Slot> slots = CollectionsMarshal.AsSpan(_slots);
+            bool sparesReserve = _reservedBytes <= Budget / ReservedPart && _reservedBytes < Bytes;
+            while (true)
+            {
+                _hand = _hand + 1 < slots.Length ? _hand + 1 : 0;
+                ref Slot slot = ref slots[_hand];
+                if (slot.Block is null) { continue; }
+                if (slot.Chances > 0)
+                {
+                    slot.Chances--;
+                    continue;
+                }
+
+                if (slot.Key.HasReserve && sparesReserve) { continue; }
+                Take(_hand).Release();
+                return;
+            }
+        }
+
+        private Block Take(int at)
+        {
+            Span<Slot> slots = CollectionsMarshal.AsSpan(_slots);
+            Slot slot = slots[at];
+            if (slot.Older != NoSlot) { slots[slot.Older].Newer = slot.Newer; }
+            if (slot.Newer != NoSlot) { slots[slot.Newer].Older = slot.Older; }
+            else if (slot.Older != NoSlot) { _newestOf[slot.Key.File] = slot.Older; }
+            else { _newestOf.Remove(slot.Key.File); }
+
+            Block block = slot.Block!;
+            Bytes -= slot.Bytes;
+            if (slot.Key.HasReserve) { _reservedBytes -= slot.Bytes; }
+            Invariant.Holds(_reservedBytes >= 0 && _reservedBytes <= Bytes, $"{_reservedBytes} of {Bytes} bytes");
+            _slotOf.Remove(slot.Key);
+            _empty.Push(at);
+            slots[at] = default;
+            return block;
+        }
+    }
+
+    private struct Slot
+    {
+        public BlockKey Key;
+        public Block? Block;
+        public int Bytes;
+        public int Chances;
+        public int Older; // Its neighbors among the partition's slots of the same file.
+        public int Newer;
+    }
+}

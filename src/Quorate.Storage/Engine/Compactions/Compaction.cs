@@ -1,0 +1,163 @@
+using System.Collections.Immutable;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// The plan of one compaction. All its files belong to one <see cref="TableSet"/>, which the job holds.
+/// </summary>
+internal sealed class Compaction
+{
+    private readonly ImmutableArray<ImmutableArray<TableFile>> _inputs; // By level; level 0 newest first.
+    private readonly ImmutableArray<ImmutableArray<TableFile>> _others; // By level: the files that are not inputs.
+
+    public Compaction(TableSet tables, int fromLevel, int toLevel, ImmutableArray<ImmutableArray<TableFile>> inputs)
+    {
+        FromLevel = fromLevel;
+        ToLevel = toLevel;
+        _inputs = inputs;
+        Inputs = [.. inputs.SelectMany(level => level)];
+        var taken = new SortedSet<ulong>(Inputs.Select(table => table.Info.Number));
+        _others = [.. tables.Levels.Select(level => level.Where(table => !taken.Contains(table.Info.Number)).ToImmutableArray())];
+        (Smallest, End) = RangeOf(Inputs);
+        IsBottommost = toLevel > 0 && tables.Levels.Skip(toLevel + 1)
+            .All(level => level.All(table => !table.Info.Overlaps(Smallest, End)));
+    }
+
+    public int FromLevel { get; }
+
+    public int ToLevel { get; }
+
+    public ImmutableArray<TableFile> Inputs { get; }
+
+    // Files of the target level that lie between the inputs and stay, in key order. No input has a record or a deleted
+    // range within their bounds.
+    public ImmutableArray<TableFile> Skipped { get; init; } = [];
+
+    // True if an output ends after a streak (see TableOutputs.NoteSource), so that later compactions can skip it.
+    public bool SplitsAtStreaks { get; init; }
+
+    public byte[] Smallest { get; }
+
+    public byte[] End { get; }
+
+    // True if no lower level overlaps the key range, so tombstones can be dropped. Older overlapping files of level 0
+    // are always inputs, except in a compaction within level 0, which is never bottommost.
+    public bool IsBottommost { get; }
+
+    // A trivial move: a single file that overlaps none in the target level can move there without being rewritten.
+    public bool IsMove => Inputs.Length == 1 && Skipped.IsEmpty;
+
+    // True if the inputs have range tombstones, or many point tombstones, that a rewrite would drop.
+    public bool HasObsoleteDeletions => IsBottommost && Inputs.Any(static table => !table.Ranges.IsEmpty || table.Properties.Tombstones > table.Info.Records / 8);
+
+    // The files of the next non-empty level below the target (LevelDB's grandparents). None if the target is level 0.
+    public ImmutableArray<TableFile> Below => ToLevel == 0 ? [] : _others.Skip(ToLevel + 1).FirstOrDefault(static level => !level.IsEmpty, []);
+
+    public long Bytes => Inputs.Sum(static table => table.LevelBytes);
+
+    public ImmutableArray<TableFile> InputsOf(int level) => _inputs[level];
+
+    // File numbers for the outputs. Each skipped file can end one, and so can each streak.
+    public int NumbersNeeded(EngineOptions options)
+    {
+        bool hasStreaks = SplitsAtStreaks && Inputs.Any(options.IsSkippable);
+        long records = hasStreaks ? Inputs.Sum(static table => (long)table.Info.Records) : 0;
+        return ReservedNumbers(Bytes, options) + Skipped.Length + (int)(records / options.SkipRecords);
+    }
+
+    // Returns a cursor over the input records, tombstones included, and the deleted ranges that the outputs must keep.
+    public MergingCursor OpenCursor(out KeyRanges ranges)
+    {
+        var sources = new List<SourceCursor>();
+        KeyRanges all = KeyRanges.None;
+
+        // Ranges in higher levels drop records too. Those levels keep their ranges while anything older lies below.
+        KeyRanges above = RangesAbove();
+        if (!above.IsEmpty) { sources.Add(new LevelCursor([], BlockUse.Pass, above)); }
+        foreach (TableFile table in _inputs[0])
+        {
+            sources.Add(new LevelCursor([table], BlockUse.Pass, table.Ranges));
+            all = all.Union(table.Ranges);
+        }
+
+        foreach (ImmutableArray<TableFile> level in _inputs.AsSpan()[1..])
+        {
+            if (level.IsEmpty) { continue; }
+            KeyRanges deleted = TableSet.RangesOf(level);
+            sources.Add(new LevelCursor(level, BlockUse.Pass, deleted));
+            all = all.Union(deleted);
+        }
+
+        ranges = ToLevel == 0 ? all : all.Where(HidesSomething);
+        return new([.. sources]);
+    }
+
+    // True if no file outside this compaction may hold a key with the prefix. Higher levels count too: the keys of one
+    // prefix can span files that move down separately, so a version that the state machine regards as older may lie
+    // above a newer one.
+    public bool HoldsAllOf(ReadOnlySpan<byte> prefix)
+    {
+        ulong hash = BloomFilter.Hash(prefix);
+        foreach (TableFile table in _others[0])
+        {
+            if (MayHold(table, prefix, hash)) { return false; }
+        }
+
+        foreach (ImmutableArray<TableFile> level in _others.AsSpan()[1..])
+        {
+            // The keys of a prefix may span several files of a level.
+            for (int at = TableSet.FirstNotBefore(level, prefix); at < level.Length && StartsAtOrBefore(level[at].Info.Smallest, prefix); at++)
+            {
+                if (level[at].MayContain(hash)) { return false; }
+            }
+        }
+
+        return true;
+    }
+
+    private KeyRanges RangesAbove()
+    {
+        KeyRanges above = KeyRanges.None;
+        foreach (ImmutableArray<TableFile> level in _others.AsSpan()[..FromLevel])
+        {
+            foreach (TableFile table in level) { above = above.Union(table.Ranges.Within(Smallest, End)); }
+        }
+
+        return above;
+    }
+
+    // True if a file below the target level overlaps the range.
+    private bool HidesSomething(KeyRange range)
+    {
+        foreach (ImmutableArray<TableFile> level in _others.AsSpan()[(ToLevel + 1)..])
+        {
+            int at = TableSet.FirstNotBefore(level, range.Lower);
+            if (at < level.Length && level[at].Info.Smallest.AsSpan().SequenceCompareTo(range.Upper) < 0) { return true; }
+        }
+
+        return false;
+    }
+
+    private static bool MayHold(TableFile table, ReadOnlySpan<byte> prefix, ulong hash) =>
+        StartsAtOrBefore(table.Info.Smallest, prefix) && prefix.SequenceCompareTo(table.Info.End) < 0 && table.MayContain(hash);
+
+    // True unless the key is greater than every key that has the prefix.
+    public static bool StartsAtOrBefore(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix) =>
+        key[..Math.Min(key.Length, prefix.Length)].SequenceCompareTo(prefix) <= 0;
+
+    // Twice as many file numbers as the input would fill, plus a margin. Outputs are seldom larger than their inputs.
+    public static int ReservedNumbers(long inputBytes, EngineOptions options) => (int)Math.Min(1_000_000, 16 + (2 * inputBytes / options.FileBytes));
+
+    public static (byte[] Smallest, byte[] End) RangeOf(ImmutableArray<TableFile> tables)
+    {
+        byte[] smallest = tables[0].Info.Smallest;
+        byte[] end = tables[0].Info.End;
+        foreach (TableFile table in tables)
+        {
+            if (table.Info.Smallest.AsSpan().SequenceCompareTo(smallest) < 0) { smallest = table.Info.Smallest; }
+            if (table.Info.End.AsSpan().SequenceCompareTo(end) > 0) { end = table.Info.End; }
+        }
+
+        return (smallest, end);
+    }
+}

@@ -1,0 +1,250 @@
+using System.Collections.Immutable;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// Chooses the next compaction. It uses only the metadata of the files and the options, and reads no blocks.
+/// </summary>
+internal static class CompactionPicker
+{
+    // Level 0 is compacted within itself if each of its bytes would rewrite more than this many bytes of the base.
+    private const int MaxRewriteFactor = 4;
+    private const int OverheadPart = 16; // Of a full file: the fixed cost of a compaction, where files are grouped.
+
+    // Returns the compaction of the level with the highest score, or null if no level has reached its target.
+    public static Compaction? Pick(TableSet tables, EngineOptions options)
+    {
+        LevelShape shape = ShapeOf(tables, options);
+        int from = -1;
+        Int128 maxScore = 999;
+        for (int level = 0; level < TableSet.Bottom; level++)
+        {
+            Int128 score = ScoreOf(tables, level, shape, options);
+            if (score > maxScore)
+            {
+                from = level;
+                maxScore = score;
+            }
+        }
+
+        return from switch
+        {
+            < 0 => null,
+            0 => PickLevel0(tables, options, shape),
+            _ => PickFiles(tables, options, from, NextUsed(tables, from, shape.Base)),
+        };
+    }
+
+    public static LevelShape ShapeOf(TableSet tables, EngineOptions options)
+    {
+        long largest = 0;
+        for (int level = 1; level < TableSet.LevelCount; level++) { largest = Math.Max(largest, tables.BytesOf(level)); }
+        return new(largest, options.Level1Bytes);
+    }
+
+    // The files of the level that receives level 0, if a compaction of level 0 is due. Otherwise none.
+    public static ImmutableArray<TableFile> DueBelowLevel0(TableSet tables, EngineOptions options)
+    {
+        LevelShape shape = ShapeOf(tables, options);
+        return ScoreOf(tables, 0, shape, options) > 999 ? tables.Levels[NextUsed(tables, 0, shape.Base)] : [];
+    }
+
+    // The compaction debt: the bytes by which the levels exceed their targets, plus level 0 if it is due.
+    public static long DebtOf(TableSet tables, EngineOptions options)
+    {
+        LevelShape shape = ShapeOf(tables, options);
+        Int128 debt = ScoreOf(tables, 0, shape, options) > 999 ? tables.BytesOf(0) : 0;
+        for (int level = 1; level < TableSet.Bottom; level++) { debt += Int128.Max(0, tables.BytesOf(level) - shape.TargetOf(level)); }
+        return (long)debt;
+    }
+
+    // Compacts all files into the lowest level in use. Returns null if there are no files.
+    public static Compaction? PickAll(TableSet tables)
+    {
+        int first = NextUsed(tables, -1, TableSet.LevelCount);
+        return first == TableSet.LevelCount ? null : new(tables, first, LowestOf(tables), tables.Levels);
+    }
+
+    // Picks the first file of a level whose number is below the limit, or returns null. The file goes to the next
+    // non-empty level, or is rewritten in place if there is none. Level 0 is compacted as a whole.
+    public static Compaction? PickOld(TableSet tables, int level, ulong before) =>
+        tables.Levels[level].FirstOrDefault(table => table.Info.Number < before) is { } old ? Rewrite(tables, level, old) : null;
+
+    // Picks a file with deleted ranges, if such ranges hide a large part of the value files.
+    public static Compaction? PickHiding(TableSet tables)
+    {
+        for (int level = 0; tables.HidesValues && (level == 0 || !tables.IsLowest(level)); level++)
+        {
+            if (tables.Levels[level].FirstOrDefault(static table => !table.Ranges.IsEmpty) is { } found) { return Rewrite(tables, level, found); }
+        }
+
+        return null;
+    }
+
+    // Picks bottom files that newer deleted ranges mostly hide, to rewrite them without the hidden records.
+    public static Compaction? PickHidden(TableSet tables) =>
+        tables.MostlyHidden.IsEmpty ? null : Merge(tables, TableSet.Bottom, tables.MostlyHidden, TableSet.Bottom);
+
+    private static Compaction Rewrite(TableSet tables, int level, TableFile file)
+    {
+        int toLevel = tables.IsLowest(level) && level > 0 ? level : NextUsed(tables, level, TableSet.Bottom);
+        return Merge(tables, level, level == 0 ? tables.Levels[0] : [file], toLevel);
+    }
+
+    // The size of a level in thousandths of its target. Level 0 is scored by its runs, which slow down reads; by its
+    // files, which take memory even if they form one run; and by its bytes.
+    private static Int128 ScoreOf(TableSet tables, int level, LevelShape shape, EngineOptions options)
+    {
+        if (level == 0)
+        {
+            Int128 count = Int128.Max(tables.Level0Runs, tables.Levels[0].Length / 4);
+            return Int128.Max(count * 1000 / options.Level0Files, (Int128)tables.BytesOf(level) * 1000 / options.Level1Bytes);
+        }
+
+        // Files above the base level remain from when the store was larger. They are always due, at a low priority.
+        Int128 weight = tables.WeightOf(level);
+        return weight == 0 ? 0 : level < shape.Base ? Int128.Max(1000, weight * 1000 / options.Level1Bytes) : weight * 1000 / shape.TargetOf(level);
+    }
+
+    private static Compaction PickLevel0(TableSet tables, EngineOptions options, LevelShape shape)
+    {
+        int toLevel = NextUsed(tables, 0, shape.Base);
+        if (tables.Level0Runs < options.Level0Files)
+        {
+            return LoneFile(tables, options, toLevel) ?? MergeTouched(tables, tables.Levels[0], toLevel);
+        }
+
+        Compaction down = MergeTouched(tables, Deepest(tables), toLevel);
+        bool isCostly = BytesOf(down.InputsOf(toLevel)) > MaxRewriteFactor * BytesOf(down.InputsOf(0));
+        return isCostly && tables.Level0Runs > 1 ? Merge(tables, 0, NewestRuns(tables), 0) : down;
+    }
+
+    // Finds a large file that overlaps no other, as ascending keys produce. It can move down without being rewritten.
+    private static Compaction? LoneFile(TableSet tables, EngineOptions options, int toLevel)
+    {
+        foreach (TableFile table in tables.Levels[0])
+        {
+            if (table.LevelBytes < options.FileBytes / 2) { continue; }
+            if (tables.Levels[0].Count(other => Overlap(table, other)) > 1) { continue; }
+            Compaction alone = Merge(tables, 0, [table], toLevel);
+            if (alone.IsMove) { return alone; }
+        }
+
+        return null;
+    }
+
+    // Returns the top file of the deepest stack in level 0, and all files connected to it by overlap.
+    private static ImmutableArray<TableFile> Deepest(TableSet tables)
+    {
+        ImmutableArray<TableFile> connected = [tables.Runs[0][0]];
+        while (true)
+        {
+            ImmutableArray<TableFile> more = Overlapping(tables.Levels[0], connected);
+            if (more.Length == connected.Length) { return more; }
+            connected = more;
+        }
+    }
+
+    // Returns the newest runs: at least two, and more while the next is at most twice as large as those chosen. Each
+    // byte is thus rewritten only a few times until the run is large enough for a compaction into the base level.
+    private static ImmutableArray<TableFile> NewestRuns(TableSet tables)
+    {
+        int count = 0;
+        for (long bytes = 0; count < tables.Level0Runs; count++)
+        {
+            long next = BytesOf(tables.Runs[count]);
+            if (count >= 2 && next > 2 * bytes) { break; }
+            bytes += next;
+        }
+
+        var chosen = new SortedSet<ulong>(tables.Runs[..count].SelectMany(run => run).Select(table => table.Info.Number));
+        return [.. tables.Levels[0].Where(table => chosen.Contains(table.Info.Number))];
+    }
+
+    // Picks the files that cost the least per byte moved down. Skipping leaves small files in the base level. Neighbors
+    // go down together, up to the size of one file, and a fixed cost favors large groups, so lower levels keep large
+    // files.
+    private static Compaction PickFiles(TableSet tables, EngineOptions options, int from, int to)
+    {
+        ImmutableArray<TableFile> upper = tables.Levels[from];
+        ImmutableArray<TableFile> lower = tables.Levels[to];
+        long groupBytes = upper.Any(options.IsSkippable) ? options.FileBytes : 0;
+        (int First, int Count) best = default;
+        long minCost = long.MaxValue;
+        for (int first = 0; first < upper.Length; first++)
+        {
+            int at = TableSet.FirstNotBefore(lower, upper[first].Info.Smallest);
+            long rewritten = groupBytes / OverheadPart;
+            long bytes = 0;
+            long weight = 0;
+            for (int last = first; last < upper.Length; last++)
+            {
+                TableFile table = upper[last];
+                bytes += table.LevelBytes;
+                if (last > first && bytes > groupBytes) { break; }
+                for (; at < lower.Length && StartsBeforeEnd(lower[at], table); at++)
+                {
+                    rewritten += lower[at].LevelBytes;
+                }
+
+                weight += tables.WeightOf(table);
+                long cost = rewritten * 1000 / weight;
+                if (cost >= minCost) { continue; }
+                minCost = cost;
+                best = (first, last - first + 1);
+            }
+        }
+
+        return Merge(tables, from, upper.Slice(best.First, best.Count), to);
+    }
+
+    // Files of level 0 and the files below them, except those in which they change nothing.
+    private static Compaction MergeTouched(TableSet tables, ImmutableArray<TableFile> upper, int to)
+    {
+        ImmutableArray<TableFile> skipped = Overlapping(tables.Untouched, upper);
+        var numbers = new SortedSet<ulong>(skipped.Select(static table => table.Info.Number));
+        var inputs = new ImmutableArray<TableFile>[TableSet.LevelCount];
+        Array.Fill(inputs, []);
+        inputs[0] = upper;
+        inputs[to] = [.. Overlapping(tables.Levels[to], upper).Where(table => !numbers.Contains(table.Info.Number))];
+        return new(tables, 0, to, [.. inputs]) { Skipped = skipped, SplitsAtStreaks = !inputs[to].IsEmpty };
+    }
+
+    private static Compaction Merge(TableSet tables, int from, ImmutableArray<TableFile> upper, int to)
+    {
+        var inputs = new ImmutableArray<TableFile>[TableSet.LevelCount];
+        Array.Fill(inputs, []);
+        inputs[from] = upper;
+        if (to > from) { inputs[to] = Overlapping(tables.Levels[to], upper); }
+        return new(tables, from, to, [.. inputs]);
+    }
+
+    // Returns the first non-empty level below the given one, or the limit if that comes first.
+    private static int NextUsed(TableSet tables, int level, int limit)
+    {
+        do { level++; }
+        while (level < limit && tables.Levels[level].IsEmpty);
+        return level;
+    }
+
+    private static int LowestOf(TableSet tables)
+    {
+        int level = TableSet.Bottom;
+        while (level > 0 && tables.Levels[level].IsEmpty) { level--; }
+        return level == 0 ? TableSet.Bottom : level;
+    }
+
+    // Returns the tables that overlap the whole key range spanned by the others.
+    private static ImmutableArray<TableFile> Overlapping(ImmutableArray<TableFile> tables, ImmutableArray<TableFile> others)
+    {
+        (byte[] smallest, byte[] end) = Compaction.RangeOf(others);
+        return [.. tables.Where(table => table.Info.Overlaps(smallest, end))];
+    }
+
+    private static bool Overlap(TableFile one, TableFile other) => one.Info.Overlaps(other.Info);
+
+    private static bool StartsBeforeEnd(TableFile one, TableFile other) =>
+        one.Info.Smallest.AsSpan().SequenceCompareTo(other.Info.End) < 0;
+
+    private static long BytesOf(ImmutableArray<TableFile> tables) => tables.Sum(static table => table.LevelBytes);
+}

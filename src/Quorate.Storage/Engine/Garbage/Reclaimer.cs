@@ -1,0 +1,205 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// Decides when the engine reclaims the space of deleted and overwritten rows although no compaction is due. A pass
+/// surveys the store, flushes, purges tables, empties sparse value files, and repeats while the store shrinks. Value
+/// files with much garbage are also emptied outside a pass.
+/// </summary>
+internal sealed class Reclaimer(EngineOptions options)
+{
+    private const int MinPart = 2;
+    private const int LargeValuePart = 4;
+    private const int IdlePart = 8;
+    private const int MaxPart = 32;
+    private const int SmallStoreFiles = 16;
+    private const int MaxLooksAfterPut = 32;
+
+    private readonly Queue<ulong> _victims = [];
+    private readonly ValueCollector _values = new(options);
+    private Step _step; // Wait exactly while a survey is running.
+    private LogIndex _flushThrough;
+    private int _part = MaxPart;
+    private long _surveyedBytes;
+    private long _puts; // Since the last pass began.
+    private long _suspectedBytes;
+    private ulong _surveys;
+    private bool _isWanted = true; // An earlier run may have left garbage.
+    private bool _isShortOfSpace;
+    private bool _hasMergeFailed;
+    private bool _hasCollectionFailed;
+    private bool _isCollecting; // The purge that was offered last empties value files.
+    private bool _isThorough;
+    private ValueErasure _erasure;
+
+    private enum Step
+    {
+        None,
+        SurveyAll,
+        Flush,
+        SurveyFiles,
+        Wait,
+        Purge,
+    }
+
+    /// <summary>True during a pass.</summary>
+    public bool IsUnderWay => _step != Step.None;
+
+    /// <summary>True if the disk is nearly full, or the last compaction may have failed for that reason.</summary>
+    public bool LacksSpace => _isShortOfSpace || _hasMergeFailed;
+
+    /// <inheritdoc cref="ValueCollector.Damaged"/>
+    public ImmutableSortedSet<ulong> DamagedValueFiles => _values.Damaged;
+
+    /// <inheritdoc cref="ValueCollector.Avoid"/>
+    public bool Avoid(ulong valueFile) => _values.Avoid(valueFile);
+
+    /// <summary>Rows were deleted, or a filter may drop more than before.</summary>
+    public void NoteGarbage() => _isWanted = true;
+
+    /// <summary>A row was written, and may have replaced a larger one.</summary>
+    public void NotePut() => _puts++;
+
+    /// <summary>Requests that the next full compaction remove all dead values of the given class.</summary>
+    public void RequestErasure(ValueErasure erasure)
+    {
+        if (erasure > _erasure) { _erasure = erasure; }
+        _values.ForgetDamage();
+    }
+
+    /// <summary>A full compaction has ended. Large values are now collected as in an idle store.</summary>
+    public void NoteFullCompaction(TableSet tables)
+    {
+        bool erases = _erasure == ValueErasure.All || (_erasure == ValueErasure.Large && tables.HasLargeValues);
+        if (erases) { _values.MarkGarbage(tables); }
+        (_isThorough, _erasure) = (true, ValueErasure.None);
+    }
+
+    /// <summary>
+    /// Records the end of a compaction. After a failure, purges go first, because they need less space.
+    /// </summary>
+    public void Merged(bool failed) => (_hasMergeFailed, _isWanted) = (failed, _isWanted || failed);
+
+    /// <summary>True if compactions must wait for the current pass.</summary>
+    public bool GoesFirst(int pressure) => _hasMergeFailed || (_isShortOfSpace && pressure < 500);
+
+    /// <summary>Begins a pass if there may be garbage.</summary>
+    /// <param name="written">Bytes that were written since the last call.</param>
+    /// <param name="stored">Bytes of files and memtables.</param>
+    /// <param name="records">The records in those.</param>
+    /// <param name="isShortOfSpace">True if the disk is nearly full.</param>
+    public void Begin(long written, long stored, long records, bool isShortOfSpace)
+    {
+        // Each put may have replaced an average row. It is counted again at every call, so even one leads to a pass.
+        long replaced = Math.Max(stored / Math.Max(1, records), 1 + (options.MinGarbageBytes / MaxLooksAfterPut));
+        _suspectedBytes += (long)Int128.Min(options.MinGarbageBytes, (Int128)_puts * replaced);
+        _isWanted |= _puts > 0 && _suspectedBytes >= options.MinGarbageBytes && written < options.MemTableBytes;
+
+        // Under load, compactions by size drop garbage anyway, and a purge would duplicate their work.
+        bool isBusy = !isShortOfSpace && written >= options.MemTableBytes / 64;
+        _part = isBusy ? (written >= options.MemTableBytes ? MinPart : 4)
+            : isShortOfSpace || stored <= (long)SmallStoreFiles * options.FileBytes ? MaxPart : IdlePart;
+        _isWanted |= (isShortOfSpace && !_isShortOfSpace) || (isBusy && IsUnderWay);
+        if (isShortOfSpace && !_isShortOfSpace) { _values.Abandon(); }
+        (_isShortOfSpace, _hasCollectionFailed) = (isShortOfSpace, false);
+        if (_step == Step.Flush)
+        {
+            // The flush may need the space that a purge would free.
+            (_step, _isWanted) = (Step.SurveyFiles, true);
+        }
+        else if (_step == Step.None && _isWanted)
+        {
+            (_isWanted, _puts, _suspectedBytes) = (isBusy, 0, 0);
+            if (stored >= options.MinGarbageBytes) { _step = Step.SurveyAll; }
+        }
+    }
+
+    /// <summary>Returns the survey that is due, or null.</summary>
+    public (bool WithMemory, int Part, ulong Seed)? NextSurvey(LogIndex flushed, long diskBytes)
+    {
+        bool isDue = _step is Step.SurveyAll or Step.SurveyFiles || (_step == Step.Flush && flushed >= _flushThrough);
+        if (!isDue) { return null; }
+        bool withMemory = _step == Step.SurveyAll;
+        (_step, _surveyedBytes) = (Step.Wait, diskBytes);
+        return (withMemory, _part, ++_surveys);
+    }
+
+    /// <summary>Takes the result of a survey. Returns true if the engine has to flush what it has applied.</summary>
+    public bool Surveyed(SurveyJob job, bool failed, LogIndex applied)
+    {
+        Invariant.Holds(_step == Step.Wait, $"a survey ends in step {_step}");
+        if (failed)
+        {
+            (_step, _isWanted) = (Step.None, true);
+            return false;
+        }
+
+        // A purge relies on durable records only.
+        if (job.SeesMemory && (job.FoundInMemory || job.Victims.Any()))
+        {
+            (_step, _flushThrough) = (Step.Flush, applied);
+            return true;
+        }
+
+        foreach (ulong number in job.Victims) { _victims.Enqueue(number); }
+        _step = Step.Purge;
+        return false;
+    }
+
+    /// <summary>Returns the table to purge next, or null. It returns the same one until <see cref="Purged"/>.</summary>
+    public (TableFile Table, int Level, ImmutableArray<ulong> Evacuated)? NextPurge(TableSet tables)
+    {
+        if (_step != Step.Purge)
+        {
+            if (NextCollection(tables) is { } due) { return due; }
+            bool erases = !LacksSpace && !_hasCollectionFailed && _values.TryBeginErasure(tables);
+            return erases ? NextCollection(tables) : null;
+        }
+
+        _isCollecting = false;
+        for (; _victims.Count > 0; _victims.Dequeue())
+        {
+            for (int level = 0; level < TableSet.LevelCount; level++)
+            {
+                TableFile? table = tables.Levels[level].FirstOrDefault(one => one.Info.Number == _victims.Peek());
+                if (table is not null) { return (table, level, []); }
+            }
+        }
+
+        if (NextCollection(tables, _part) is { } collection) { return collection; }
+        bool hasShrunk = tables.DiskBytes <= _surveyedBytes - options.MinGarbageBytes;
+        _step = hasShrunk ? Step.SurveyFiles : Step.None;
+        _hasCollectionFailed &= !hasShrunk;
+        return null;
+    }
+
+    /// <summary>The same, but only for value files.</summary>
+    public (TableFile Table, int Level, ImmutableArray<ulong> Evacuated)? NextCollection(
+        TableSet tables, int part = MinPart)
+    {
+        // The values of a stream tend to die soon by themselves, so it pays to wait longer for them.
+        if (tables.HasLargeValues) { part = Math.Max(part, _isThorough ? IdlePart : LargeValuePart); }
+        if (_hasCollectionFailed || _values.Next(tables, part, LacksSpace) is not { } next)
+        {
+            _isThorough = false;
+            return null;
+        }
+
+        _isCollecting = true;
+        return (next.Table, next.Level, _values.Files);
+    }
+
+    /// <summary>Records the end of a purge. After a failure the next table is tried, which may free space.</summary>
+    public void Purged(bool failed)
+    {
+        _isWanted |= failed;
+        if (!_isCollecting) { _victims.Dequeue(); }
+        else if (failed)
+        {
+            _hasCollectionFailed = true;
+            _values.Abandon();
+        }
+    }
+}

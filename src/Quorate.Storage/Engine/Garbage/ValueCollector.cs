@@ -1,0 +1,133 @@
+using System.Collections.Immutable;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// Chooses the value files whose live values are copied. A file is deleted only when no table points into it, and with
+/// random keys every table does. So a round takes several files, and purges their tables one by one.
+/// </summary>
+internal sealed class ValueCollector(EngineOptions options)
+{
+    private const int RoundPart = 8; // A round may copy an eighth of the live values before it frees anything.
+    private const int SmallPart = 4; // A file below a quarter of the target size is merged with others.
+    private const int MaxGatheredFiles = 16; // One compaction may copy this many times the target size.
+
+    private (TableSet Tables, int Part, bool IsShortOfSpace)? _settled;
+    private ImmutableArray<ulong> _toErase = []; // Sorted.
+
+    /// <summary>The sorted numbers of the files of the current round.</summary>
+    public ImmutableArray<ulong> Files { get; private set; } = [];
+
+    /// <summary>The numbers of the files in which a job has met damage. No values are copied out of them.</summary>
+    public ImmutableSortedSet<ulong> Damaged { get; private set; } = [];
+
+    /// <summary>
+    /// Returns the sorted numbers of the files whose values a compaction gathers. This bounds the number of files, and
+    /// that of the files that one table points into, which would otherwise grow with the store.
+    /// </summary>
+    public static ImmutableArray<ulong> GatheredBy(
+        Compaction compaction, EngineOptions options, ImmutableSortedSet<ulong> damaged)
+    {
+        var uses = new SortedDictionary<ulong, ValueUse>();
+        foreach (ValueUse use in compaction.Inputs.SelectMany(static table => table.Properties.Values))
+        {
+            if (damaged.Contains(use.File)) { continue; }
+            uses[use.File] = use with { Bytes = use.Bytes + uses.GetValueOrDefault(use.File).Bytes };
+        }
+
+        bool isScattered =
+            uses.Count > options.MaxScatteredFiles && compaction.Inputs.Any(static table => table.HasLargeValues);
+        long minShare = isScattered ? compaction.Bytes / options.MaxScatteredFiles : 0;
+        var chosen = new List<ValueUse>();
+        long bytes = 0;
+        foreach (ValueUse use in uses.Values.OrderBy(static use => use.Bytes))
+        {
+            bool isSmall = use.Length < options.FileBytes / SmallPart || use.Bytes < minShare;
+            if (!isSmall || bytes >= (long)MaxGatheredFiles * options.FileBytes) { continue; }
+            chosen.Add(use);
+            bytes += use.Bytes;
+        }
+
+        // A file waits until the smaller ones add half of its size, so that each value is copied only a few times.
+        for (; chosen.Count > 0 && 3 * chosen[^1].Bytes > 2 * bytes; chosen.RemoveAt(chosen.Count - 1))
+        {
+            bytes -= chosen[^1].Bytes;
+        }
+
+        return [.. chosen.Select(static use => use.File).Order()];
+    }
+
+    /// <summary>Returns the table to purge next, or null. A round starts when 1/part of all bytes is dead.</summary>
+    public (TableFile Table, int Level)? Next(TableSet tables, int part, bool isShortOfSpace)
+    {
+        if (_settled == (tables, part, isShortOfSpace)) { return null; }
+        if (!HoldersOf(tables, Files).Any()) { Files = Choose(tables, part, isShortOfSpace); }
+        _settled = Files.IsEmpty ? (tables, part, isShortOfSpace) : null;
+        return Files.IsEmpty ? null : HoldersOf(tables, Files).First();
+    }
+
+    /// <summary>Marks every file that has garbage now, however little, for <see cref="TryBeginErasure"/>.</summary>
+    public void MarkGarbage(TableSet tables) =>
+        _toErase = [.. tables.Values.WithGarbage.Select(static entry => entry.File.Number)];
+
+    /// <summary>Starts a round with some of the marked files. Returns false if none is left.</summary>
+    public bool TryBeginErasure(TableSet tables)
+    {
+        if (_toErase.IsEmpty) { return false; }
+        var files = new List<ulong>();
+        long room = RoundBytes(tables);
+        foreach ((ValueFile file, long live) in tables.Values.WithGarbage)
+        {
+            if (room <= 0 || Damaged.Contains(file.Number) || _toErase.BinarySearch(file.Number) < 0) { continue; }
+            files.Add(file.Number);
+            room -= live;
+        }
+
+        if (files.Count == 0) { _toErase = []; }
+        (Files, _settled) = ([.. files], null);
+        return files.Count > 0;
+    }
+
+    /// <summary>Ends the round, so that the next one can be smaller.</summary>
+    public void Abandon() => Files = [];
+
+    /// <summary>Excludes a damaged file from now on. Returns false if it was already excluded.</summary>
+    public bool Avoid(ulong file)
+    {
+        if (Damaged.Contains(file)) { return false; }
+        (Damaged, Files, _settled) = (Damaged.Add(file), [], null);
+        return true;
+    }
+
+    /// <summary>Tries the damaged files again, because their damaged values may be dead by now.</summary>
+    public void ForgetDamage() => (Damaged, _settled) = ([], null);
+
+    private long RoundBytes(TableSet tables) => Math.Max(2L * options.FileBytes, tables.ValueBytes / RoundPart);
+
+    // A round grows until it pays for the rewriting of its tables, which may hold many small rows. Where space is
+    // short, it starts smaller and ends at the usual size.
+    private ImmutableArray<ulong> Choose(TableSet tables, int part, bool isShortOfSpace)
+    {
+        long usual = RoundBytes(tables);
+        long maxLive = isShortOfSpace ? usual : Math.Max(usual, tables.ValueBytes);
+        for (long live = isShortOfSpace ? options.FileBytes / 4 : usual; live < 2 * maxLive; live *= 2)
+        {
+            (ImmutableArray<ulong> files, long dead) =
+                tables.Values.Sparsest(part, options.MinGarbageBytes, live, Damaged);
+            if (HoldersOf(tables, files).Sum(static holder => holder.Table.Bytes) / part <= dead) { return files; }
+        }
+
+        return [];
+    }
+
+    private static IEnumerable<(TableFile Table, int Level)> HoldersOf(TableSet tables, ImmutableArray<ulong> files)
+    {
+        for (int level = TableSet.Bottom; level >= 0 && !files.IsEmpty; level--)
+        {
+            foreach (TableFile table in tables.Levels[level])
+            {
+                if (table.Values.Any(file => files.BinarySearch(file.Number) >= 0)) { yield return (table, level); }
+            }
+        }
+    }
+}

@@ -1,0 +1,113 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>The manifest's entry for a table file.</summary>
+/// <param name="Level">The level, from 0 (newest) to 6.</param>
+/// <param name="Name">The file name, relative to the engine's directory.</param>
+/// <param name="Length">The file size in bytes.</param>
+/// <param name="Records">The number of records, including tombstones.</param>
+/// <param name="Smallest">The inclusive lower bound.</param>
+/// <param name="End">
+/// The exclusive upper bound: the last key plus a zero byte, unless a deleted range or a split ends the table.
+/// </param>
+public sealed record InspectedTable(
+    int Level, string Name, long Length, ulong Records, ReadOnlyMemory<byte> Smallest, ReadOnlyMemory<byte> End);
+
+/// <summary>An edit of the manifest.</summary>
+/// <param name="Offset">The offset in the file.</param>
+/// <param name="Position">The last entry that the files contain after the edit; null if unchanged.</param>
+/// <param name="Removed">The names of the removed tables.</param>
+/// <param name="Added">The added tables.</param>
+public sealed record InspectedEdit(long Offset, LogPosition? Position, ImmutableArray<string> Removed, ImmutableArray<InspectedTable> Added);
+
+/// <summary>The contents of a manifest.</summary>
+/// <param name="Path">The file.</param>
+/// <param name="Length">The file size in bytes.</param>
+/// <param name="Generation">The generation, which starts at 1 and grows each time the manifest is rewritten.</param>
+/// <param name="Edits">All edits that can be read, in order.</param>
+/// <param name="IsSealed">True if the last edit is known to have been durable.</param>
+/// <param name="TornBytes">The size of an unfinished edit at the end.</param>
+/// <param name="Position">The last entry in the files.</param>
+/// <param name="NextFile">The next file's number.</param>
+/// <param name="Tables">The files after the last edit before any damage.</param>
+/// <param name="Damage">The defects. It is empty if the manifest is valid.</param>
+public sealed record ManifestReport(
+    string Path, long Length, ulong Generation, ImmutableArray<InspectedEdit> Edits, bool IsSealed, long TornBytes,
+    LogPosition Position, ulong NextFile, ImmutableArray<InspectedTable> Tables, ImmutableArray<FileDamage> Damage);
+
+/// <summary>Reads a manifest for display, without opening its engine. It reports damage and continues.</summary>
+public static class ManifestInspector
+{
+    /// <summary>Reads the file.</summary>
+    /// <exception cref="DiskException">An I/O operation failed. Damage is reported in the result instead.</exception>
+    public static ManifestReport Inspect(IFileSystem files, string path)
+    {
+        byte[] bytes;
+        try
+        {
+            bytes = ManifestContent.ReadFile(files, path);
+        }
+        catch (CorruptFileException damage)
+        {
+            return Empty(path, damage.Offset, new(damage.Offset, damage.Defect));
+        }
+
+        if (ManifestFormat.CheckHeader(bytes, files.IsEncrypted, out ulong generation) is { } defect)
+        {
+            return Empty(path, bytes.Length, new(0, defect));
+        }
+
+        using IRecordCipher? cipher = files.NewCipher(RecordFile.Manifest);
+        var edits = new List<InspectedEdit>();
+        var damages = new List<FileDamage>();
+        var state = new ManifestState();
+        bool isSealed = false;
+        for (long at = ManifestFormat.PageBytes; at < bytes.Length;)
+        {
+            ReadOnlySpan<byte> stored = ManifestFormat.PayloadAt(bytes, generation, at);
+            ReadOnlySpan<byte> payload = ManifestFormat.Decrypt(stored, generation, at, cipher);
+            if (!payload.IsEmpty && payload[0] != ManifestFormat.SealType && Read(payload, at, damages) is { } edit)
+            {
+                edits.Add(Inspected(at, edit));
+                if (damages.Count == 0 && state.Apply(edit) is { } contradiction) { damages.Add(new(at, contradiction)); }
+            }
+
+            isSealed |= !payload.IsEmpty && payload[0] == ManifestFormat.SealType;
+            at += stored.IsEmpty ? ManifestFormat.PageBytes : ManifestFormat.PagesFor(stored.Length);
+        }
+
+        // The engine's own parser distinguishes damage from a torn tail.
+        long torn = 0;
+        try
+        {
+            torn = ManifestContent.Parse(bytes, path, cipher).TornBytes;
+        }
+        catch (CorruptFileException damage)
+        {
+            if (!damages.Exists(known => known.Offset == damage.Offset)) { damages.Add(new(damage.Offset, damage.Defect)); }
+        }
+
+        return new(
+            path, bytes.Length, generation, [.. edits], isSealed, torn, state.Position, state.NextFile,
+            [.. state.Tables.Select(Inspected)], [.. damages]);
+    }
+
+    private static ManifestEdit? Read(ReadOnlySpan<byte> payload, long at, List<FileDamage> damages)
+    {
+        var reader = new ByteReader(payload[1..]);
+        ManifestEdit? edit = ManifestEdit.TryRead(ref reader, payload[0]);
+        if (edit is null) { damages.Add(new(at, "an edit is malformed")); }
+        return edit;
+    }
+
+    private static InspectedEdit Inspected(long at, ManifestEdit edit) => new(
+        at, edit.Position, [.. edit.Removed.Select(TableFormat.NameOf)], [.. edit.Added.Select(Inspected)]);
+
+    private static InspectedTable Inspected((int Level, TableInfo Table) entry) => new(
+        entry.Level, entry.Table.Name, entry.Table.Length, entry.Table.Records, entry.Table.Smallest, entry.Table.End);
+
+    private static ManifestReport Empty(string path, long length, FileDamage damage) =>
+        new(path, length, 0, [], false, 0, default, 0, [], [damage]);
+}

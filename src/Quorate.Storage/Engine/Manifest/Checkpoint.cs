@@ -1,0 +1,133 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// A consistent set of files that stays on disk, despite compactions, until the owner's thread disposes the checkpoint.
+/// </summary>
+public abstract class EngineCheckpoint : IDisposable
+{
+    /// <summary>The last entry whose effects the files contain.</summary>
+    public abstract LogPosition Position { get; }
+
+    /// <summary>Names (relative to the engine's directory) and lengths of the files.</summary>
+    public abstract ImmutableArray<(string Name, long Length)> Files { get; }
+
+    /// <summary>What <see cref="StorageEngine.InstallCheckpoint"/> needs besides the files.</summary>
+    public abstract ReadOnlyMemory<byte> Manifest { get; }
+
+    /// <summary>
+    /// Creates an independent engine in a directory by hard-linking these files. Where links are impossible, it copies
+    /// them. Any thread may call it before the checkpoint is disposed.
+    /// </summary>
+    /// <param name="directory">
+    /// A new or empty directory next to the engine's. It holds a durable engine when this method returns. After a
+    /// crash, it holds one only if it has a manifest.
+    /// </param>
+    /// <param name="lower">The inclusive lower bound of the keys that the new engine sees.</param>
+    /// <param name="upper">The exclusive upper bound; empty for none.</param>
+    /// <param name="at">
+    /// The position of the new engine; null for <see cref="Position"/>. No key within the bounds may have been written
+    /// after it.
+    /// </param>
+    /// <remarks>
+    /// A split calls this once for each half. The halves share the files that have keys of both until compactions
+    /// rewrite them, at the latest after <see cref="StorageEngine.RequestReclaim"/>. Keys with the same filter prefix
+    /// must be in the same half.
+    /// </remarks>
+    /// <exception cref="DiskException">An I/O operation failed. The new directory is unusable.</exception>
+    public abstract void LinkTo(string directory, ReadOnlySpan<byte> lower = default, ReadOnlySpan<byte> upper = default, LogPosition? at = null);
+
+    /// <inheritdoc/>
+    public abstract void Dispose();
+}
+
+/// <summary>A checkpoint of an engine's flushed state.</summary>
+internal sealed class Checkpoint : EngineCheckpoint
+{
+    private const int CopyBytes = 1024 * 1024; // The size of the copy buffer.
+
+    private readonly EngineContext _context;
+    private readonly ManifestEdit _whole;
+    private readonly byte[] _manifest;
+    private TableSet? _tables;
+
+    public Checkpoint(EngineContext context, TableSet tables, ulong nextFile, LogPosition position)
+    {
+        tables.Acquire();
+        _context = context;
+        _tables = tables;
+        Position = position;
+        Files = [.. tables.Levels.SelectMany(static level => level).Concat<EngineFile>(tables.Values.Files).Select(static file => (file.Name, file.Length))];
+        _whole = ManifestJob.WholeEdit(tables, nextFile, position);
+        var buffer = new ByteWriter();
+        ManifestWriter.WriteWhole(buffer, generation: 1, _whole, cipher: null); // The receiver has its own keys.
+        _manifest = buffer.ToArray();
+    }
+
+    public override LogPosition Position { get; }
+
+    public override ImmutableArray<(string Name, long Length)> Files { get; }
+
+    public override ReadOnlyMemory<byte> Manifest => _manifest;
+
+    public override void LinkTo(string directory, ReadOnlySpan<byte> lower = default, ReadOnlySpan<byte> upper = default, LogPosition? at = null)
+    {
+        ObjectDisposedException.ThrowIf(_tables is null, this);
+        var tables = new List<(int Level, TableInfo Table)>();
+        var names = new SortedSet<string>(StringComparer.Ordinal);
+        for (int level = 0; level < TableSet.LevelCount; level++)
+        {
+            foreach (TableFile table in _tables.Levels[level])
+            {
+                if (table.Info.Within(lower, upper) is not { } seen) { continue; }
+                tables.Add((level, seen));
+                names.Add(table.Name);
+                names.UnionWith(table.Values.Select(static file => file.Name));
+            }
+        }
+
+        EngineFiles.CreateDirectory(_context.Files, directory);
+        foreach (string name in names) { LinkOrCopy(EngineFiles.PathOf(_context.Directory, name), EngineFiles.PathOf(directory, name)); }
+
+        // The files must be durable before a manifest names them.
+        _context.Files.SyncDirectory(directory);
+        ManifestWriter.WriteFirst(_context.Files, directory, generation: 0, _whole with { Added = tables, Position = at ?? Position });
+    }
+
+    public override void Dispose()
+    {
+        TableSet? held = _tables;
+        _tables = null;
+        held?.Release();
+    }
+
+    private void LinkOrCopy(string from, string to)
+    {
+        try
+        {
+            _context.Files.HardLink(from, to);
+        }
+        catch (DiskException refusal) when (refusal.Fault == DiskFault.CannotLink)
+        {
+            Copy(from, to);
+        }
+    }
+
+    private void Copy(string from, string to)
+    {
+        using IFile source = _context.Files.Open(from, OpenMode.Read);
+        using IFile copy = _context.Files.Open(to, OpenMode.Create);
+        byte[] buffer = ByteArrays.Allocate((int)Math.Min(CopyBytes, source.Length));
+        for (long at = 0; at < source.Length;)
+        {
+            int count = source.Read(at, buffer);
+            if (count == 0) { throw new CorruptFileException(from, at, "it ends early"); }
+            copy.Write(at, buffer.AsSpan(0, count));
+            at += count;
+        }
+
+        copy.Sync();
+    }
+}

@@ -1,0 +1,113 @@
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// Appends edits to the manifest, or rewrites it as a single edit. One job at a time uses the writer. It closes the
+/// file between edits, because they are rare and a node may have thousands of engines.
+/// </summary>
+internal sealed class ManifestWriter(IFileSystem files, string directory, int replaceAtBytes)
+{
+    private readonly ByteWriter _buffer = new();
+    private ulong _generation;
+    private long _end; // The offset for the next edit, a multiple of the page size. All before it is durable.
+    private bool _mustReplace = true; // False only while the file is known to hold every edit so far.
+    private long _firstEnd; // The size when the file was opened or rewritten. It doubles before the next rewrite.
+
+    public long Bytes => _end;
+
+    private string FinalPath => EngineFiles.PathOf(directory, EngineFiles.Manifest);
+
+    // Continues an existing manifest that has no torn tail. It syncs the manifest first, because a killed process may
+    // have left it only in the page cache.
+    public void Continue(ManifestContent content)
+    {
+        using (IFile file = files.Open(FinalPath, OpenMode.ReadWrite)) { file.Sync(); }
+        files.SyncDirectory(directory);
+        _generation = content.Generation;
+        _end = content.End;
+        _firstEnd = content.End;
+        _mustReplace = false;
+    }
+
+    // Sets the generation that the next manifest must exceed, so that it cannot be mistaken for an older one.
+    public void ReplaceLater(ulong generation) => _generation = generation;
+
+    /// <summary>Makes an edit durable.</summary>
+    /// <param name="edit">The change.</param>
+    /// <param name="whole">Returns the whole state, including this change, in case the manifest is rewritten.</param>
+    public void Append(ManifestEdit edit, Func<ManifestEdit> whole)
+    {
+        if (_mustReplace || (_end >= replaceAtBytes && _end >= 2 * _firstEnd))
+        {
+            Replace(whole());
+            return;
+        }
+
+        using IFile file = EngineFiles.OpenExisting(files, FinalPath, OpenMode.ReadWrite);
+
+        // After a failure the file's content is unknown, so the next edit must rewrite it.
+        _mustReplace = true;
+        Encode(edit);
+        file.Write(_end, _buffer.Written);
+        file.Sync();
+        _end += _buffer.Length;
+        WriteSeal(file);
+        _mustReplace = false;
+    }
+
+    // An edit is left out, so the next one must write a whole manifest.
+    public void Skip() => _mustReplace = true;
+
+    // Frees the buffer. No job may be using the writer.
+    public void Rest() => _buffer.Clear(mostKept: 256);
+
+    // Writes the first manifest of a directory whose files are already durable.
+    public static void WriteFirst(IFileSystem files, string directory, ulong generation, ManifestEdit whole)
+    {
+        var writer = new ManifestWriter(files, directory, replaceAtBytes: int.MaxValue);
+        writer.ReplaceLater(generation);
+        writer.Append(whole, () => whole);
+    }
+
+    // Encodes a complete manifest with one edit. Checkpoints use this form too.
+    public static void WriteWhole(ByteWriter buffer, ulong generation, ManifestEdit whole, IRecordCipher? cipher)
+    {
+        ManifestFormat.WriteHeader(buffer, generation, isEncrypted: cipher is not null);
+        ManifestFormat.WriteRecord(buffer, generation, buffer.Length, whole, cipher);
+    }
+
+    private void Replace(ManifestEdit whole)
+    {
+        _mustReplace = true;
+        string path = EngineFiles.PathOf(directory, EngineFiles.NewManifest);
+        if (files.Exists(path)) { files.Delete(path); }
+        _generation++;
+        _buffer.Clear();
+        using IRecordCipher? cipher = files.NewCipher(RecordFile.Manifest);
+        WriteWhole(_buffer, _generation, whole, cipher);
+        using IFile file = files.Open(path, OpenMode.Create);
+        file.Write(0, _buffer.Written);
+        file.Sync();
+        files.Rename(path, FinalPath);
+        files.SyncDirectory(directory);
+        _end = _buffer.Length;
+        _firstEnd = _end;
+        WriteSeal(file);
+        _mustReplace = false;
+    }
+
+    // The seal is not synced, and the next edit overwrites it. It lets recovery detect later damage to the last edit.
+    private void WriteSeal(IFile file)
+    {
+        Encode(edit: null);
+        file.Write(_end, _buffer.Written);
+    }
+
+    private void Encode(ManifestEdit? edit)
+    {
+        using IRecordCipher? cipher = files.NewCipher(RecordFile.Manifest);
+        _buffer.Clear();
+        ManifestFormat.WriteRecord(_buffer, _generation, _end, edit, cipher);
+    }
+}

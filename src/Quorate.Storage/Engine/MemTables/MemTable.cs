@@ -1,0 +1,469 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// The records that are not in a file yet: a sorted list in native memory, with a <see cref="MemIndex"/>. One thread
+/// writes, and any thread reads without a lock. The versions of a key are adjacent, newest first.
+/// </summary>
+/// <remarks>
+/// A node (header | key | value) is complete before its pointer is published. It never moves, and only its link
+/// changes, so a reader sees a whole node or none. Readers ignore versions above their own sequence number.
+/// In a large store most lookups find nothing here, which costs several CPU cache misses in the index. A Bloom filter
+/// of key prefixes therefore comes first. It keeps all bits of a prefix in one word, so it costs one miss (Putze,
+/// Sanders, Singler, "Cache-, hash- and space-efficient Bloom filters", 2007).
+/// </remarks>
+internal sealed unsafe class MemTable : Shared
+{
+    private const int MaxSteps = 64; // Along the list, from a node that the index has returned.
+    private const int MaxStaged = 16; // Their index leaves fit into the L1 cache.
+    private const int FirstSlabBytes = 1024; // A node may have thousands of empty memtables.
+    private const int LargestSlabBytes = 1024 * 1024;
+    private const int MinWords = 8;
+    private const int FilterGrowth = 4;
+    private const int KeysPerWord = 8; // The filter grows at this load, at which 5 % are false positives.
+
+    private readonly List<nint> _slabs = [];
+    private readonly nint[] _staged = new nint[MaxStaged]; // Complete nodes that are not in the list yet.
+    private readonly MemIndex _index;
+    private readonly byte* _head;
+    private int _stagedCount;
+    private byte* _free;
+    private int _freeBytes;
+    private int _nextSlabBytes = FirstSlabBytes;
+    private readonly FilterPrefixLength? _prefixLength;
+    private ulong[] _filter; // A reader may keep using a replaced filter, which has all keys that it can see.
+    private DeletedRanges? _deleted;
+
+    /// <param name="prefixLength">Selects the key prefix for the Bloom filter; null for no filter.</param>
+    /// <param name="expected">
+    /// The expected number of records. It sizes the filter, whose growth takes milliseconds.
+    /// </param>
+    public MemTable(FilterPrefixLength? prefixLength = null, int expected = 0)
+    {
+        _prefixLength = prefixLength;
+        _filter = prefixLength is null ? [] : new ulong[MinWords + (expected / KeysPerWord * 2)];
+        _head = Allocate(sizeof(Header));
+        *(Header*)_head = default;
+        _index = new(this, _head);
+        Bytes = 0;
+    }
+
+    // An engine that is dropped without Dispose, as after a simulated crash, must not leak.
+    ~MemTable() => FreeSlabs();
+
+    // The size of all records, their headers and the index.
+    public long Bytes { get; private set; }
+
+    public int Count { get; private set; }
+
+    // Every record's sequence number exceeds this one.
+    public ulong After { get; init; }
+
+    /// <inheritdoc cref="MemIndex.KeyReads"/>
+    public long KeyReads => _index.KeyReads;
+
+    /// <inheritdoc cref="MemIndex.Descents"/>
+    public long Descents => _index.Descents;
+
+    // True if the filter is larger than an empty memtable needs.
+    public bool HasLargeFilter => _filter.Length > MinWords;
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static ReadOnlySpan<byte> Key(byte* node) => new(node + sizeof(Header), ((Header*)node)->KeyLength);
+
+    public static ReadOnlySpan<byte> Value(byte* node) =>
+        new(node + sizeof(Header) + ((Header*)node)->KeyLength, Math.Max(0, ((Header*)node)->ValueLength));
+
+    public static bool IsTombstone(byte* node) => ((Header*)node)->ValueLength < 0;
+
+    public static ulong Sequence(byte* node) => ((Header*)node)->Sequence;
+
+    // True if the node has a smaller key, or a newer version of this one.
+    public static bool IsBefore(byte* node, ReadOnlySpan<byte> key, ulong sequence)
+    {
+        int order = Key(node).SequenceCompareTo(key);
+        return order < 0 || (order == 0 && ((Header*)node)->Sequence > sequence);
+    }
+
+    // Publishes a node to readers by linking it between two neighbors.
+    public static void Link(byte* before, byte* node, byte* next)
+    {
+        ((Header*)node)->Next = (nint)next;
+        Published.Write(&((Header*)before)->Next, node);
+    }
+
+    // Sequence numbers never decrease. Only the records of one range deletion share a number.
+    public void Add(ulong sequence, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isTombstone)
+    {
+        Stage(sequence, key, value, isTombstone);
+        LinkStaged();
+    }
+
+    // As Add, but reads may miss the record, and Bytes its share of the index, until LinkStaged.
+    // The tail is appended to the value.
+    public void Stage(
+        ulong sequence, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isTombstone,
+        ReadOnlySpan<byte> tail = default)
+    {
+        unchecked
+        {
+            byte* node = Allocate(checked(sizeof(Header) + key.Length + value.Length + tail.Length));
+            var header = (Header*)node;
+            header->Sequence = sequence;
+            header->KeyLength = key.Length;
+            header->ValueLength = isTombstone ? -1 : value.Length + tail.Length;
+            key.CopyTo(new Span<byte>(node + sizeof(Header), key.Length));
+            value.CopyTo(new Span<byte>(node + sizeof(Header) + key.Length, value.Length));
+            if (!tail.IsEmpty) { tail.CopyTo(new(node + sizeof(Header) + key.Length + value.Length, tail.Length)); }
+            _staged[_stagedCount++] = (nint)node;
+            Count++;
+        }
+
+        if (_stagedCount == MaxStaged) { LinkStaged(); }
+    }
+
+    // Adds the staged records to the list, the index and the filter. Only the writer calls it.
+    public void LinkStaged()
+    {
+        if (_stagedCount == 0) { return; }
+        ReadOnlySpan<nint> nodes = _staged.AsSpan(0, _stagedCount);
+        _stagedCount = 0;
+        if (_prefixLength is not null) { AddToFilter(nodes); } // Before readers can see the records.
+        _index.Add(nodes);
+    }
+
+    // Writes a tombstone for each live key of this memtable in the range, and stores the range to hide older sources. A
+    // range therefore applies only to keys that have no visible version here. Returns the number of tombstones and
+    // earlier ranges that it skipped.
+    public int DeleteRange(ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
+    {
+        LinkStaged();
+        int skips = 0;
+        for (byte* node = FirstFrom(lower, sequence); node != null && Key(node).SequenceCompareTo(upper) < 0; node = FirstAfter(node, sequence))
+        {
+            if (IsTombstone(node)) { skips++; }
+            else { Add(sequence, Key(node), default, isTombstone: true); }
+        }
+
+        // Only the gaps between existing ranges are added, so a range never changes under a reader.
+        MemTable ranges = _deleted?.Ranges ?? new();
+        _deleted = new(ranges, (_deleted?.Hull ?? KeyRanges.None).HullWith(lower, upper));
+        long before = ranges.Bytes;
+        while (lower.SequenceCompareTo(upper) < 0)
+        {
+            byte* known = ranges.FindRange(lower, sequence, out _, out _);
+            if (known != null)
+            {
+                lower = Value(known);
+                skips++;
+                continue;
+            }
+
+            byte* next = ranges.FirstFrom(lower, sequence);
+            ReadOnlySpan<byte> end = next != null && Key(next).SequenceCompareTo(upper) < 0 ? Key(next) : upper;
+            ranges.Add(sequence, lower, end, isTombstone: false);
+            Count++;
+            lower = end;
+        }
+
+        Bytes += ranges.Bytes - before;
+        return skips;
+    }
+
+    // True if a range deleted as of the sequence number contains a key with the prefix.
+    public bool HasRangesIn(ReadOnlySpan<byte> prefix, ulong sequence)
+    {
+        if (_deleted is not { } deleted || !deleted.Hull.OverlapsPrefix(prefix)) { return false; }
+        byte* range = deleted.Ranges.RangeFrom(prefix, sequence);
+        return range != null && Compaction.StartsAtOrBefore(Key(range), prefix);
+    }
+
+    // True if such a range overlaps the bounds. An empty upper bound means no bound.
+    public bool HasRangesWithin(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong sequence)
+    {
+        if (_deleted is not { } deleted || !deleted.Hull.Overlaps(lower, upper)) { return false; }
+        byte* range = deleted.Ranges.RangeFrom(lower, sequence);
+        return range != null && (upper.IsEmpty || Key(range).SequenceCompareTo(upper) < 0);
+    }
+
+    // True if such a range contains the key.
+    public bool IsInRange(ReadOnlySpan<byte> key, ulong sequence) =>
+        _deleted is { } deleted && deleted.Hull.Contains(key) && RangeOf(key, sequence, out _, out _) != null;
+
+    // Returns the node of that range, whose Key and Value are its lower and upper bounds. If there is none, returns
+    // null and the neighboring ranges, which may be null too.
+    public byte* RangeOf(ReadOnlySpan<byte> key, ulong sequence, out byte* before, out byte* after)
+    {
+        before = after = null;
+        return _deleted is { } deleted ? deleted.Ranges.FindRange(key, sequence, out before, out after) : null;
+    }
+
+    // All ranges that were deleted here.
+    public KeyRanges ReadRanges()
+    {
+        var found = new List<KeyRange>();
+        if (_deleted is { } deleted)
+        {
+            for (byte* range = deleted.Ranges.First(ulong.MaxValue); range != null; range = deleted.Ranges.FirstAfter(range, ulong.MaxValue))
+            {
+                found.Add(new(Key(range).ToArray(), Value(range).ToArray()));
+            }
+        }
+
+        return KeyRanges.Join(found);
+    }
+
+    // Records the deleted ranges with their sequence numbers.
+    public void AddRangesTo(LastWrites writes)
+    {
+        if (_deleted is not { Ranges: var ranges }) { return; }
+        for (byte* range = ranges.First(ulong.MaxValue); range != null; range = Next(range))
+        {
+            writes.Add(Key(range), Value(range), Sequence(range));
+        }
+    }
+
+    // True if a key within the bounds was written or deleted after one sequence number, and up to another.
+    public bool HasWrites(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong after, ulong sequence)
+    {
+        if (lower.IsEmpty) { lower = [0]; }
+        return HasNewer(FirstFrom(lower, sequence), upper, after, sequence)
+            || (_deleted is { Ranges: var ranges }
+                && ranges.HasNewer(ranges.RangeFrom(lower, sequence), upper, after, sequence));
+    }
+
+    // False if no key has the prefix with this BloomFilter.Hash.
+    public bool MayContain(ulong hash)
+    {
+        ulong[] filter = _filter;
+        ulong bits = BitsOf(hash);
+        return filter.Length == 0 || (filter[WordOf(hash, filter.Length)] & bits) == bits;
+    }
+
+    // The newest version of the first key at or after the given one, as of a sequence number; null if there is none.
+    public byte* FirstFrom(ReadOnlySpan<byte> key, ulong sequence)
+    {
+        byte* node = FirstNotBefore(key, sequence);
+        while (node != null && ((Header*)node)->Sequence > sequence) { node = FirstNotBefore(Key(node), sequence); }
+        return node;
+    }
+
+    // The newest visible version of the last key before the given one, or of the very last key if hasKey is false.
+    public byte* LastBefore(ReadOnlySpan<byte> key, bool hasKey, ulong sequence)
+    {
+        while (true)
+        {
+            byte* node = LastNodeBefore(key, hasKey);
+            if (node == null) { return null; }
+            ReadOnlySpan<byte> found = Key(node);
+            byte* newest = FirstNotBefore(found, sequence);
+            if (newest != null && Key(newest).SequenceEqual(found)) { return newest; }
+            key = found;
+            hasKey = true;
+        }
+    }
+
+    // The newest version of the first key after that of a node.
+    public byte* FirstAfter(byte* node, ulong sequence)
+    {
+        ReadOnlySpan<byte> key = Key(node);
+        byte* next = Next(node);
+        for (int steps = 0; next != null && Key(next).SequenceEqual(key); steps++)
+        {
+            // A frequently written key has many versions, so seek past them after a few steps.
+            next = steps < 4 ? Next(next) : FirstNotBefore(key, 0);
+        }
+
+        return next == null || ((Header*)next)->Sequence <= sequence ? next : FirstFrom(Key(next), sequence);
+    }
+
+    public byte* First(ulong sequence)
+    {
+        byte* node = Next(_head);
+        return node == null ? null : FirstFrom(Key(node), sequence);
+    }
+
+    protected override void Free()
+    {
+        FreeSlabs();
+        _deleted?.Ranges.Release();
+    }
+
+    private static int WordOf(ulong hash, int words) => (int)Math.BigMul(hash, (ulong)words, out _);
+
+    // Three bits, which the low bits of the hash choose; the high ones choose the word.
+    private static ulong BitsOf(ulong hash) => unchecked((1UL << (int)(hash & 63)) | (1UL << (int)((hash >> 6) & 63)) | (1UL << (int)((hash >> 12) & 63)));
+
+    private bool HasNewer(byte* node, ReadOnlySpan<byte> upper, ulong after, ulong sequence)
+    {
+        while (node != null && (upper.IsEmpty || Key(node).SequenceCompareTo(upper) < 0))
+        {
+            if (Sequence(node) > after) { return true; }
+            node = FirstAfter(node, sequence);
+        }
+
+        return false;
+    }
+
+    private void AddToFilter(ReadOnlySpan<nint> nodes)
+    {
+        if (Count > _filter.Length * KeysPerWord)
+        {
+            ulong[] wider = new ulong[_filter.Length * FilterGrowth];
+            for (byte* node = Next(_head); node != null; node = Next(node)) { Set(wider, HashOf(node)); }
+            _filter = wider;
+        }
+
+        // Hashing comes first, so that the cache misses of the filter's words overlap.
+        Span<ulong> hashes = stackalloc ulong[MaxStaged];
+        for (int i = 0; i < nodes.Length; i++) { hashes[i] = HashOf((byte*)nodes[i]); }
+        for (int i = 0; i < nodes.Length; i++) { Set(_filter, hashes[i]); }
+
+        static void Set(ulong[] filter, ulong hash) => filter[WordOf(hash, filter.Length)] |= BitsOf(hash);
+    }
+
+    private ulong HashOf(byte* node) => BloomFilter.Hash(EngineFiles.FilterPrefix(_prefixLength!, Key(node)));
+
+    private static byte* Next(byte* node) => Published.Read(&((Header*)node)->Next);
+
+    // The first node with a greater key, or with this key and a sequence number up to the given one.
+    private byte* FirstNotBefore(ReadOnlySpan<byte> key, ulong sequence)
+    {
+        Locate(key, sequence, out byte* next);
+        return next;
+    }
+
+    private byte* LastNodeBefore(ReadOnlySpan<byte> key, bool hasKey)
+    {
+        byte* node = hasKey ? Locate(key, ulong.MaxValue, out _) : _index.FindLast();
+        while (!hasKey && Next(node) != null) { node = Next(node); }
+        return node == _head ? null : node;
+    }
+
+    // Returns the nodes around a version of a key. The list decides, since the writer may be changing the index.
+    private byte* Locate(ReadOnlySpan<byte> key, ulong sequence, out byte* next)
+    {
+        while (true)
+        {
+            byte* node = _index.Find(key, sequence);
+            if (node != _head && !IsBefore(node, key, sequence)) { continue; }
+            for (int steps = 0; steps < MaxSteps; steps++, node = next)
+            {
+                next = Next(node);
+                if (next == null || !IsBefore(next, key, sequence)) { return node; }
+            }
+        }
+    }
+
+    // Memory for a node or a page of the index.
+    public byte* Allocate(int length)
+    {
+        int bytes = (length + 7) & ~7;
+        if (bytes > _freeBytes) { AddSlab(bytes); }
+        byte* node = _free;
+        _free += bytes;
+        _freeBytes -= bytes;
+        Bytes += bytes;
+        return node;
+    }
+
+    private void AddSlab(int minBytes)
+    {
+        int bytes = Math.Max(minBytes, _nextSlabBytes);
+        _free = (byte*)NativeMemory.AlignedAlloc((nuint)bytes, 8);
+        _freeBytes = bytes;
+        _slabs.Add((nint)_free);
+        _nextSlabBytes = Math.Min(_nextSlabBytes * 2, LargestSlabBytes); // A small shard takes little memory.
+    }
+
+    // Searches a memtable of ranges, as RangeOf describes. The ranges are disjoint, so only the last visible one that
+    // starts at or before the key can contain it.
+    private byte* FindRange(ReadOnlySpan<byte> key, ulong sequence, out byte* before, out byte* after)
+    {
+        before = null;
+        after = FirstFrom(key, sequence);
+        if (after != null && Key(after).SequenceEqual(key)) { return after; }
+        before = LastBefore(key, hasKey: true, sequence);
+        return before != null && key.SequenceCompareTo(Value(before)) < 0 ? before : null;
+    }
+
+    // Returns the range that contains the key, or else the next one.
+    private byte* RangeFrom(ReadOnlySpan<byte> key, ulong sequence)
+    {
+        byte* range = FindRange(key, sequence, out _, out byte* after);
+        return range != null ? range : after;
+    }
+
+    private void FreeSlabs()
+    {
+        foreach (nint slab in _slabs) { NativeMemory.AlignedFree((void*)slab); }
+        _slabs.Clear();
+    }
+
+    /// <param name="Ranges">
+    /// Disjoint ranges, each with its lower bound as the key and its upper bound as the value.
+    /// </param>
+    /// <param name="Hull">One range that covers them all, so that most reads need no search.</param>
+    private sealed record DeletedRanges(MemTable Ranges, KeyRanges Hull);
+
+    private struct Header
+    {
+        public ulong Sequence;
+        public nint Next;
+        public int KeyLength;
+        public int ValueLength; // -1 for a tombstone.
+    }
+}
+
+/// <summary>Iterates over a memtable as of a sequence number.</summary>
+/// <param name="table">The memtable.</param>
+/// <param name="sequence">The highest visible sequence number.</param>
+/// <param name="hidesOlder">True if the memtable has deleted ranges within the bounds of the scan.</param>
+internal sealed unsafe class MemTableCursor(MemTable table, ulong sequence, bool hidesOlder = false) : SourceCursor
+{
+    private byte* _node;
+    private bool _hasGap; // The last key lay between these two ranges, and the next key probably does too.
+    private byte* _before;
+    private byte* _after;
+
+    public override bool IsValid => _node != null;
+
+    public override ReadOnlySpan<byte> Key => MemTable.Key(_node);
+
+    public override ReadOnlySpan<byte> Value => MemTable.Value(_node);
+
+    public override bool IsTombstone => MemTable.IsTombstone(_node);
+
+    public ulong Sequence => MemTable.Sequence(_node);
+
+    public override void SeekFirst() => _node = table.First(sequence);
+
+    public override void SeekLast() => _node = table.LastBefore(default, hasKey: false, sequence);
+
+    public override void Seek(ReadOnlySpan<byte> key) => _node = table.FirstFrom(key, sequence);
+
+    public override void SeekBefore(ReadOnlySpan<byte> key) => _node = table.LastBefore(key, hasKey: true, sequence);
+
+    public override void Next() => _node = table.FirstAfter(_node, sequence);
+
+    public override void Previous() => _node = table.LastBefore(MemTable.Key(_node), hasKey: true, sequence);
+
+    public override bool HidesOlder => hidesOlder;
+
+    public override bool Pass(SourceCursor older, bool isForward)
+    {
+        ReadOnlySpan<byte> key = older.Key;
+        if (!hidesOlder || IsInGap(key)) { return false; }
+        byte* range = table.RangeOf(key, sequence, out _before, out _after);
+        _hasGap = range == null;
+        if (_hasGap) { return false; }
+        if (isForward) { older.Seek(MemTable.Value(range)); }
+        else { older.SeekBefore(MemTable.Key(range)); }
+        return true;
+    }
+
+    private bool IsInGap(ReadOnlySpan<byte> key) =>
+        _hasGap && (_before == null || MemTable.Value(_before).SequenceCompareTo(key) <= 0) && (_after == null || key.SequenceCompareTo(MemTable.Key(_after)) < 0);
+}

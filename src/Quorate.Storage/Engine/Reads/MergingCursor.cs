@@ -1,0 +1,189 @@
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// Merges several sources into one. For each key it returns the record of the newest source, unless a deleted range of
+/// a newer source hides that record.
+/// </summary>
+/// <param name="sources">The newest first.</param>
+/// <param name="showsHidden">True if the caller skips what ranges hide, with <see cref="TrySkipDeleted"/>.</param>
+internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = false) : SourceCursor
+{
+    // The newest source with deleted ranges, or -1.
+    private readonly int _hiding = Array.FindIndex(sources, static source => source.HidesOlder);
+    private readonly Core.ByteWriter _key = new();
+    private int _current = -1;
+    private int _second = -1; // The source whose key comes next after the current source's, or -1.
+    private bool _isForward = true;
+
+    public override bool IsValid => _current >= 0;
+
+    public override ReadOnlySpan<byte> Key => sources[_current].Key;
+
+    public override ReadOnlySpan<byte> Value => sources[_current].Value;
+
+    public override bool IsTombstone => sources[_current].IsTombstone;
+
+    public override ValuePointer Pointer => sources[_current].Pointer;
+
+    public override ValueHead Head => sources[_current].Head;
+
+    public override ReadOnlySpan<byte> StoredValue => sources[_current].StoredValue;
+
+    public override ulong ValueHash => sources[_current].ValueHash;
+
+    // True if the current record comes from the last source, so no other source has its key.
+    public bool IsInOldest => _current == sources.Length - 1;
+
+    public override void SeekFirst()
+    {
+        foreach (SourceCursor source in sources) { source.SeekFirst(); }
+        _isForward = true;
+        Choose();
+    }
+
+    public override void SeekLast()
+    {
+        foreach (SourceCursor source in sources) { source.SeekLast(); }
+        _isForward = false;
+        Choose();
+    }
+
+    public override void Seek(ReadOnlySpan<byte> key)
+    {
+        foreach (SourceCursor source in sources) { source.Seek(key); }
+        _isForward = true;
+        Choose();
+    }
+
+    public override void SeekBefore(ReadOnlySpan<byte> key)
+    {
+        foreach (SourceCursor source in sources) { source.SeekBefore(key); }
+        _isForward = false;
+        Choose();
+    }
+
+    public override void Next()
+    {
+        if (!_isForward)
+        {
+            // The other sources are before the key. If a seek finds the key itself, the loop below skips it.
+            ReadOnlySpan<byte> key = CopyKey();
+            for (int i = 0; i < sources.Length; i++)
+            {
+                if (i != _current) { sources[i].Seek(key); }
+            }
+
+            _isForward = true;
+        }
+        else if (TryNextAlone()) { return; }
+
+        SourceCursor current = sources[_current];
+        for (int i = 0; i < sources.Length; i++)
+        {
+            SourceCursor source = sources[i];
+            if (i != _current && source.IsValid && source.Key.SequenceEqual(current.Key)) { source.Next(); }
+        }
+
+        current.Next();
+        Choose();
+    }
+
+    public override void Previous()
+    {
+        if (_isForward)
+        {
+            ReadOnlySpan<byte> key = CopyKey();
+            for (int i = 0; i < sources.Length; i++)
+            {
+                if (i != _current) { sources[i].SeekBefore(key); }
+            }
+
+            _isForward = false;
+        }
+
+        SourceCursor current = sources[_current];
+        for (int i = 0; i < sources.Length; i++)
+        {
+            SourceCursor source = sources[i];
+            if (i != _current && source.IsValid && source.Key.SequenceEqual(current.Key)) { source.Previous(); }
+        }
+
+        current.Previous();
+        Choose();
+    }
+
+    /// <summary>
+    /// If the current row is deleted or hidden, takes one step in the cursor's direction and returns true.
+    /// </summary>
+    public bool TrySkipDeleted()
+    {
+        if (PassesHidden()) { ChooseNearest(); }
+        else if (!IsTombstone) { return false; }
+        else if (_isForward) { Next(); }
+        else { Previous(); }
+        return true;
+    }
+
+    public override void Release()
+    {
+        _current = -1;
+        foreach (SourceCursor source in sources) { source.Release(); }
+    }
+
+    private ReadOnlySpan<byte> CopyKey()
+    {
+        _key.Clear();
+        _key.Raw(Key);
+        return _key.Written;
+    }
+
+    // Ascending keys, as of a queue, give one source many records in a row. The others need no comparison meanwhile.
+    // Returns false, and does not move, if another source has the current key.
+    private bool TryNextAlone()
+    {
+        SourceCursor current = sources[_current];
+        ReadOnlySpan<byte> second = _second < 0 ? default : sources[_second].Key;
+        if (_second >= 0 && second.SequenceEqual(current.Key)) { return false; }
+        current.Next();
+        bool isNearest = current.IsValid && (_second < 0 || current.Key.SequenceCompareTo(second) < 0);
+        if (!isNearest || (!showsHidden && PassesHidden())) { Choose(); }
+        return true;
+    }
+
+    private void Choose()
+    {
+        do { ChooseNearest(); }
+        while (!showsHidden && PassesHidden());
+    }
+
+    private bool PassesHidden() => _hiding >= 0 && _current > _hiding && PassDeleted(sources[_current]);
+
+    private bool PassDeleted(SourceCursor source)
+    {
+        for (int newer = _hiding; newer < _current; newer++)
+        {
+            if (sources[newer].Pass(source, _isForward)) { return true; }
+        }
+
+        return false;
+    }
+
+    private void ChooseNearest()
+    {
+        (_current, _second) = (-1, -1);
+        for (int i = 0; i < sources.Length; i++)
+        {
+            if (!sources[i].IsValid || !IsNearer(i, _second)) { continue; }
+            (_current, _second) = IsNearer(i, _current) ? (i, _current) : (_current, i);
+        }
+    }
+
+    private bool IsNearer(int source, int other)
+    {
+        if (other < 0) { return true; }
+        int order = sources[source].Key.SequenceCompareTo(sources[other].Key);
+        return _isForward ? order < 0 : order > 0;
+    }
+}

@@ -1,0 +1,315 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// A row cache of small records, indexed by whole key. A hit takes a tenth of the time of a lookup through memtables
+/// and tables. Readers fill it on any thread. The owner marks the keys that it writes, and sizes the cache by its
+/// misses.
+/// </summary>
+/// <remarks>
+/// Keys hash to marks, each of which holds the sequence number of its last write. A record is valid only if it was read
+/// at or after that write, and only for views that have seen the write. A view therefore never gets a newer or older
+/// value than its own, and the owner needs no lock. Records are appended to a ring buffer that overwrites the oldest,
+/// so nothing is allocated or moved.
+/// </remarks>
+internal sealed class RecordCache
+{
+    public const long MinBytes = 1024 * 1024;
+
+    private const int PartCount = 16; // Reduces lock contention.
+    private const int LineBytes = 64; // A CPU cache line.
+    private const int Ways = 8;       // Slots per bucket, which fill one cache line.
+
+    // Ring bytes per slot. The slots outnumber the records about two to one, so overwritten records are remembered for
+    // a while.
+    private const int BytesPerSlot = 64;
+    private const int BytesPerMark = 256; // Ring bytes per mark. The marks should stay in the CPU cache.
+    private const int StartBytes = 4; // The leading bytes of a key, which identify the type of row.
+
+    private readonly Part[] _parts = new Part[PartCount];
+    private readonly ulong[] _written; // By mark: the sequence number of the last write.
+    private readonly ulong[] _deleted = new ulong[256]; // By key start: the sequence number of the last range deletion.
+    private ulong _since; // Older views and records are not served.
+
+    /// <param name="bytes">The capacity for records, a power of two. Slots and marks take a sixth more.</param>
+    /// <param name="sequence">The sequence number of the owner's last write.</param>
+    public RecordCache(long bytes, ulong sequence)
+    {
+        Bytes = bytes;
+        _since = sequence;
+        _written = new ulong[bytes / BytesPerMark];
+        for (int i = 0; i < PartCount; i++) { _parts[i] = new Part((int)(bytes / PartCount)); }
+    }
+
+    /// <summary>The capacity for records.</summary>
+    public long Bytes { get; }
+
+    /// <summary>Returns the counters and resets them.</summary>
+    /// <returns>The lookups, the misses that twice the memory would have avoided, and the records added.</returns>
+    public (int Lookups, int Avoidable, int Added) TakeCounts()
+    {
+        (int lookups, int avoidable, int added) = (0, 0, 0);
+        foreach (Part part in _parts) { part.TakeCounts(ref lookups, ref avoidable, ref added); }
+        return (lookups, avoidable, added);
+    }
+
+    /// <summary>Invalidates a key that the owner is about to write.</summary>
+    /// <param name="hash">See <see cref="HashOf"/>.</param>
+    /// <param name="sequence">The write's sequence number, which no view has seen yet.</param>
+    public void Written(ulong hash, ulong sequence) => _written[MarkOf(hash)] = sequence;
+
+    /// <summary>
+    /// Invalidates all keys that start like those of a deleted range, or all keys if its bounds start differently.
+    /// </summary>
+    public void WrittenRange(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong sequence)
+    {
+        if (lower.Length >= StartBytes && upper.StartsWith(lower[..StartBytes])) { _deleted[StartOf(lower)] = sequence; }
+        else { _since = sequence; }
+    }
+
+    /// <summary>Finds a record.</summary>
+    /// <param name="hash">See <see cref="HashOf"/>.</param>
+    /// <param name="sequence">The view's sequence number.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="copies">The buffer into which the value is copied.</param>
+    /// <param name="value">The value.</param>
+    public bool TryGet(ulong hash, ulong sequence, ReadOnlySpan<byte> key, Copies copies, out ReadOnlySpan<byte> value)
+    {
+        Part part = _parts[hash >> 60];
+        using (Exclusive.Enter(part))
+        {
+            // The mark is read under the lock. A reader that added a newer record had seen its write, so this thread
+            // sees that write too.
+            ulong written = LastWrite(hash, key);
+            if (part.TryFind(hash, key, written, out ulong readAt, out ReadOnlySpan<byte> found)
+                && written <= readAt && written <= sequence)
+            {
+                value = copies.Add(found);
+                return true;
+            }
+        }
+
+        value = default;
+        return false;
+    }
+
+    /// <summary>
+    /// Adds a record that a view has read, unless it is too large or was overwritten since the view's publish.
+    /// </summary>
+    public void Add(ulong hash, ulong sequence, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        Part part = _parts[hash >> 60];
+        if (key.Length + value.Length > part.MaxRecordBytes) { return; }
+        using (Exclusive.Enter(part))
+        {
+            if (LastWrite(hash, key) <= sequence) { part.Add(hash, key, value, sequence); }
+        }
+    }
+
+    /// <summary>Prefetches a key's mark and bucket into the CPU cache.</summary>
+    public void PrefetchBucket(ulong hash)
+    {
+        Prefetch(ref _written[MarkOf(hash)]);
+        Span<ulong> slots = _parts[hash >> 60].BucketOf(hash);
+        Prefetch(ref slots[0]);
+        Prefetch(ref slots[^1]); // An array is not aligned to cache lines.
+    }
+
+    /// <summary>
+    /// Prefetches the record that the bucket points to. It takes no lock, because a race only wastes the prefetch.
+    /// </summary>
+    public void PrefetchRecord(ulong hash)
+    {
+        ReadOnlySpan<byte> record = _parts[hash >> 60].RecordOf(hash);
+        if (record.IsEmpty) { return; }
+        for (int at = 0; at <= 2 * LineBytes && at < record.Length; at += LineBytes)
+        {
+            Prefetch(ref MemoryMarshal.GetReference(record[at..]));
+        }
+    }
+
+    /// <summary>The hash that selects a key's partition, bucket and mark.</summary>
+    public static ulong HashOf(ReadOnlySpan<byte> key) => BloomFilter.Hash(key);
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static unsafe void Prefetch<T>(ref T at)
+    {
+        if (Sse.IsSupported) { Sse.Prefetch0(Unsafe.AsPointer(ref at)); }
+    }
+
+    // A shorter key cannot lie in a range that is recorded by its start.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int StartOf(ReadOnlySpan<byte> key) => key.Length < StartBytes ? 0 : key[0] ^ key[StartBytes - 1];
+
+    // An upper bound on the sequence number of the key's last write.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private ulong LastWrite(ulong hash, ReadOnlySpan<byte> key) => Math.Max(Math.Max(_written[MarkOf(hash)], _deleted[StartOf(key)]), _since);
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private int MarkOf(ulong hash) => (int)(hash & (ulong)(_written.Length - 1));
+
+    // Record: Head | key | value, aligned to 8 bytes. Slot: tag (24 bits) | the record's position in units of 8 bytes,
+    // counted across all laps of the ring.
+    private sealed class Part(int bytes)
+    {
+        private const int TagShift = 40;
+        private const ulong AtMask = (1UL << TagShift) - 1;
+        private const int SectorsPerLap = 16;
+
+        private readonly byte[] _ring = ByteArrays.AllocateUninitialized(bytes); // Unwritten pages take no memory.
+        private readonly ulong[] _slots = new ulong[bytes / BytesPerSlot];
+        private readonly ulong[] _lastReads = new ulong[4 * SectorsPerLap]; // By sector: no record there is newer.
+        private long _end = 8; // The position of the next record. 0 means an empty slot.
+        private int _lookups;
+        private int _avoidable;
+        private int _added;
+
+        public int MaxRecordBytes { get; } = Math.Min(2048, bytes / 4);
+
+        public void TakeCounts(ref int lookups, ref int avoidable, ref int added)
+        {
+            using (Exclusive.Enter(this))
+            {
+                lookups += _lookups;
+                avoidable += _avoidable;
+                added += _added;
+                (_lookups, _avoidable, _added) = (0, 0, 0);
+            }
+        }
+
+        public bool TryFind(
+            ulong hash, ReadOnlySpan<byte> key, ulong written, out ulong readAt, out ReadOnlySpan<byte> value)
+        {
+            _lookups++;
+            ulong tag = TagOf(hash);
+            foreach (ulong slot in BucketOf(hash))
+            {
+                if (slot >> TagShift != tag || slot == 0) { continue; }
+                if (!IsThere(slot))
+                {
+                    // A larger ring would not have helped if the key was written after the record was read.
+                    if (written <= LastReadIn((long)((slot & AtMask) << 3))) { _avoidable++; }
+                    break;
+                }
+
+                ReadOnlySpan<byte> record = _ring.AsSpan(OffsetOf(slot));
+                Head head = MemoryMarshal.Read<Head>(record);
+                if (head.KeyLength != key.Length || !record.Slice(Head.Bytes, head.KeyLength).SequenceEqual(key)) { continue; }
+                readAt = head.ReadAt;
+                value = record.Slice(Head.Bytes + head.KeyLength, head.ValueLength);
+                return true;
+            }
+
+            readAt = 0;
+            value = default;
+            return false;
+        }
+
+        public ReadOnlySpan<byte> RecordOf(ulong hash)
+        {
+            ulong tag = TagOf(hash);
+            foreach (ulong slot in BucketOf(hash))
+            {
+                if (slot >> TagShift == tag) { return _ring.AsSpan(OffsetOf(slot)); }
+            }
+
+            return default;
+        }
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public Span<ulong> BucketOf(ulong hash) => _slots.AsSpan((int)(hash & (ulong)((_slots.Length / Ways) - 1)) * Ways, Ways);
+
+        public void Add(ulong hash, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, ulong readAt)
+        {
+            if ((ulong)_end >> 3 > AtMask) // The position overflows after terabytes.
+            {
+                Array.Clear(_slots);
+                _end = 8;
+            }
+
+            int length = (Head.Bytes + key.Length + value.Length + 7) & ~7;
+            int offset = (int)(_end % _ring.Length);
+            if (offset + length > _ring.Length)
+            {
+                _end += _ring.Length - offset; // A record never wraps around.
+                offset = 0;
+            }
+
+            Span<byte> record = _ring.AsSpan(offset, length);
+            MemoryMarshal.Write(record, new Head { ReadAt = readAt, KeyLength = key.Length, ValueLength = value.Length });
+            key.CopyTo(record[Head.Bytes..]);
+            value.CopyTo(record[(Head.Bytes + key.Length)..]);
+
+            // Reuse the key's slot, or else that of the oldest record.
+            ulong tag = TagOf(hash);
+            Span<ulong> slots = BucketOf(hash);
+            int at = 0;
+            for (int i = 0; i < slots.Length; i++)
+            {
+                if (slots[i] >> TagShift == tag)
+                {
+                    at = i;
+                    break;
+                }
+
+                if ((slots[i] & AtMask) < (slots[at] & AtMask)) { at = i; }
+            }
+
+            slots[at] = (tag << TagShift) | ((ulong)_end >> 3);
+            ref ulong lastRead = ref LastReadIn(_end);
+            lastRead = Math.Max(lastRead, readAt);
+            _end += length;
+            _added++;
+        }
+
+        private static ulong TagOf(ulong hash) => (hash >> 36) & 0xFFFFFF;
+
+        private ref ulong LastReadIn(long position) =>
+            ref _lastReads[position / (_ring.Length / SectorsPerLap) % _lastReads.Length];
+
+        private bool IsThere(ulong slot) => (long)((slot & AtMask) << 3) + _ring.Length >= _end;
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        private int OffsetOf(ulong slot) => (int)((long)((slot & AtMask) << 3) & (_ring.Length - 1));
+    }
+
+    private struct Head
+    {
+        public const int Bytes = 16;
+
+        public ulong ReadAt;
+        public int KeyLength;
+        public int ValueLength;
+    }
+}
+
+/// <summary>
+/// A reusable buffer for the values that a reader has copied. They are valid until the reader is released.
+/// </summary>
+internal sealed class Copies
+{
+    private const int ChunkBytes = 16 * 1024;
+
+    private byte[] _chunk = [];
+    private int _used;
+
+    public ReadOnlySpan<byte> Add(ReadOnlySpan<byte> value)
+    {
+        if (_used + value.Length > _chunk.Length)
+        {
+            _chunk = new byte[Math.Max(ChunkBytes, value.Length)]; // Spans keep the previous chunk alive.
+            _used = 0;
+        }
+
+        Span<byte> copy = _chunk.AsSpan(_used, value.Length);
+        value.CopyTo(copy);
+        _used += value.Length;
+        return copy;
+    }
+
+    public void Clear() => _used = 0;
+}

@@ -1,0 +1,55 @@
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// A bidirectional iterator over one source: a memtable, a file, a level, or a merge of them. It returns each key once,
+/// including tombstones. While it is not valid, only the Seek methods may be called.
+/// </summary>
+internal abstract class SourceCursor
+{
+    public abstract bool IsValid { get; }
+
+    // Valid until the cursor moves.
+    public abstract ReadOnlySpan<byte> Key { get; }
+
+    // Valid until the cursor moves or is released. A value in a memtable is valid as long as the memtable.
+    public abstract ReadOnlySpan<byte> Value { get; }
+
+    public abstract bool IsTombstone { get; }
+
+    // The pointer to a separated value, or the default. Getting it does not read the value file.
+    public virtual ValuePointer Pointer => default;
+
+    public virtual ValueHead Head => new(Value);
+
+    // The value as its value file stores it. Only for a separated value.
+    public virtual ReadOnlySpan<byte> StoredValue => Value;
+
+    public virtual ulong ValueHash => RowHash.OfValue(Value);
+
+    public abstract void SeekFirst();
+
+    public abstract void SeekLast();
+
+    // Moves to the first key at or after the given one.
+    public abstract void Seek(ReadOnlySpan<byte> key);
+
+    // Moves to the last key before the given one.
+    public abstract void SeekBefore(ReadOnlySpan<byte> key);
+
+    public abstract void Next();
+
+    public abstract void Previous();
+
+    // True if the source has deleted ranges, which hide the records of older sources.
+    public virtual bool HidesOlder => false;
+
+    // If an older source's key lies in such a range, moves that source past the range with one seek and returns true.
+    public virtual bool Pass(SourceCursor older, bool isForward) => false;
+
+    // Releases the cursor's references. It can be used again, which for a TableCursor requires On.
+    public virtual void Release()
+    {
+    }
+}

@@ -1,0 +1,298 @@
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// Iterates over a table file through its index. It stays within the manifest's bounds for the file, except with
+/// <see cref="BlockUse.Check"/>. One cursor can be reused for several files.
+/// </summary>
+internal sealed class TableCursor(BlockUse use) : SourceCursor
+{
+    private readonly List<BlockCursor> _path = []; // The index from its top down, then the data block.
+    private TableFile? _table;
+    private ReadAhead? _ahead;
+    private CursorValues? _values;
+    private byte[]? _damagedEnd;
+    private int _depth;
+    private bool _isCut;
+
+    public override bool IsValid => _table is not null && _path[_depth].IsValid;
+
+    public override ReadOnlySpan<byte> Key => _path[_depth].Key;
+
+    public override ReadOnlySpan<byte> Value => IsSeparated ? Values.Read(Table, Pointer) : _path[_depth].Value;
+
+    public override bool IsTombstone => _path[_depth].IsTombstone;
+
+    public override ValuePointer Pointer => IsSeparated ? ReadPointer(out _) : default;
+
+    public override ValueHead Head
+    {
+        get
+        {
+            if (!IsSeparated) { return new(_path[_depth].Value); }
+            int length = ReadPointer(out ReadOnlySpan<byte> head).ValueLength;
+            return new(head, length);
+        }
+    }
+
+    public override ReadOnlySpan<byte> StoredValue => Values.ReadStored(Table, Pointer);
+
+    public override ulong ValueHash => (IsSeparated ? Values.FindHash(Table, Pointer) : null) ?? base.ValueHash;
+
+    public bool IsSeparated => _path[_depth].IsSeparated;
+
+    public long BlockOffset => _path[_depth].BlockOffset;
+
+    public TableFile Table => _table!;
+
+    // The current data block.
+    public Block Block => _path[_depth].Block;
+
+    private CursorValues Values => _values ??= new(fillsCache: use is BlockUse.Point or BlockUse.Scan);
+
+    public TableCursor On(TableFile table)
+    {
+        if (table == _table) { return this; }
+        Leave();
+        _depth = table.Footer.IndexDepth;
+        while (_path.Count <= _depth) { _path.Add(new()); }
+        table.Root.Acquire();
+        _path[0].Reset(table.Root, table.Path, table.Footer.Index.Offset);
+        _table = table;
+        _isCut = table.IsCut && use != BlockUse.Check;
+        return this;
+    }
+
+    public override void Release()
+    {
+        Leave();
+        _values?.Release();
+    }
+
+    private void Leave()
+    {
+        _table = null;
+        foreach (BlockCursor cursor in _path) { cursor.Clear(); }
+    }
+
+    public override void SeekFirst()
+    {
+        if (_isCut)
+        {
+            Seek(_table!.Info.Smallest);
+            return;
+        }
+
+        _path[0].SeekFirst();
+        DescendFirst(0);
+    }
+
+    public override void SeekLast()
+    {
+        if (_isCut) { SeekBefore(_table!.Info.End); }
+        else { ToLast(); }
+    }
+
+    public override void Seek(ReadOnlySpan<byte> key)
+    {
+        if (_isCut && key.SequenceCompareTo(_table!.Info.Smallest) < 0) { key = _table.Info.Smallest; }
+        ToFirstFrom(key);
+        Clip();
+    }
+
+    public override void SeekBefore(ReadOnlySpan<byte> key)
+    {
+        if (_isCut && key.SequenceCompareTo(_table!.Info.End) > 0) { key = _table.Info.End; }
+        ToFirstFrom(key);
+        if (!IsValid) { ToLast(); }
+        else
+        {
+            _path[_depth].SeekBefore(key);
+            if (!_path[_depth].IsValid) { ToPreviousBlock(); }
+        }
+
+        Clip();
+    }
+
+    public override void Next()
+    {
+        _path[_depth].Next();
+        if (!_path[_depth].IsValid) { NextBlock(); }
+        Clip();
+    }
+
+    public override void Previous()
+    {
+        _path[_depth].Previous();
+        if (!_path[_depth].IsValid) { ToPreviousBlock(); }
+        Clip();
+    }
+
+    /// <summary>Returns the last key of the block at which the last move failed, once; otherwise null.</summary>
+    public byte[]? TakeDamagedEnd()
+    {
+        byte[]? end = _damagedEnd;
+        _damagedEnd = null;
+        return end;
+    }
+
+    public ValuePointer ReadPointer(out ReadOnlySpan<byte> head) =>
+        ValuePointer.TryRead(_path[_depth].Value, out ValuePointer pointer, out head)
+            ? pointer
+            : throw new CorruptFileException(_table!.Path, BlockOffset, "a record points to no value");
+
+    // Invalidates the cursor if it has left the manifest's bounds.
+    private void Clip()
+    {
+        if (_isCut && IsValid && !_table!.Info.MayHold(Key)) { _path[_depth].Clear(); }
+    }
+
+    private void ToLast()
+    {
+        _path[0].SeekLast();
+        DescendLast(0);
+    }
+
+    private void ToFirstFrom(ReadOnlySpan<byte> key)
+    {
+        for (int level = 0; level < _depth; level++)
+        {
+            // An index entry holds the last key of its child, so only a seek in the root can find nothing.
+            _path[level].Seek(key);
+            if (!_path[level].IsValid)
+            {
+                Require(level == 0);
+                _path[_depth].Clear();
+                return;
+            }
+
+            Load(level + 1);
+        }
+
+        _path[_depth].Seek(key);
+        Require(_path[_depth].IsValid);
+    }
+
+    // Finds the data block for a key without reading that block. Returns false if all keys are smaller.
+    public bool TryLocate(ReadOnlySpan<byte> key, out BlockHandle block)
+    {
+        block = default;
+        for (int level = 0; level < _depth; level++)
+        {
+            _path[level].Seek(key);
+            if (!_path[level].IsValid) { return false; }
+            if (level < _depth - 1) { Load(level + 1); }
+        }
+
+        block = HandleIn(_depth - 1);
+        return true;
+    }
+
+    // Moves to the first record of the data block at or near a file offset.
+    public void SeekBlock(long offset)
+    {
+        for (int level = 0; level < _depth; level++)
+        {
+            BlockCursor index = _path[level];
+            index.SeekFirst();
+            while (index.IsValid && HandleIn(level) is var block && block.Offset + block.Length <= offset)
+            {
+                index.Next();
+            }
+
+            if (!index.IsValid) { index.SeekLast(); }
+            Require(index.IsValid);
+            Load(level + 1);
+        }
+
+        _path[_depth].SeekFirst();
+        Clip();
+    }
+
+    // Moves to the next record of the current block.
+    public void NextInBlock()
+    {
+        _path[_depth].Next();
+        Clip();
+    }
+
+    // Moves to the first record of the next data block.
+    public void NextBlock()
+    {
+        for (int level = _depth - 1; level >= 0; level--)
+        {
+            _path[level].Next();
+            if (_path[level].IsValid)
+            {
+                DescendFirst(level);
+                return;
+            }
+        }
+
+        _path[_depth].Clear();
+    }
+
+    private void ToPreviousBlock()
+    {
+        for (int level = _depth - 1; level >= 0; level--)
+        {
+            _path[level].Previous();
+            if (_path[level].IsValid)
+            {
+                DescendLast(level);
+                return;
+            }
+        }
+    }
+
+    private void DescendFirst(int from)
+    {
+        for (int level = from + 1; level <= _depth; level++)
+        {
+            Load(level);
+            _path[level].SeekFirst();
+            Require(_path[level].IsValid);
+        }
+    }
+
+    private void DescendLast(int from)
+    {
+        for (int level = from + 1; level <= _depth; level++)
+        {
+            Load(level);
+            _path[level].SeekLast();
+            Require(_path[level].IsValid);
+        }
+    }
+
+    // Loads the block that the parent level's current entry points to.
+    private void Load(int level)
+    {
+        BlockHandle handle = HandleIn(level - 1);
+        if (_path[level].BlockOffset == handle.Offset) { return; }
+        try
+        {
+            Block block = use == BlockUse.Pass && level == _depth
+                ? _table!.ReadSequential(handle, _ahead ??= new())
+                : _table!.ReadBlock(handle, use);
+            _path[level].Reset(block, _table.Path, handle.Offset);
+        }
+        catch (CorruptFileException)
+        {
+            _damagedEnd = _path[level - 1].Key.ToArray();
+            throw;
+        }
+    }
+
+    // Returns the block handle in the current index entry of a level.
+    private BlockHandle HandleIn(int level) =>
+        BlockHandle.TryRead(_path[level].Value, _table!.Info.Length - TableFooter.Bytes, out BlockHandle handle)
+            ? handle
+            : throw new CorruptFileException(_table.Path, _path[level].BlockOffset, "an index entry points outside of the file");
+
+    private void Require(bool agrees)
+    {
+        if (!agrees) { throw new CorruptFileException(_table!.Path, _path[0].BlockOffset, "the index and its blocks disagree"); }
+    }
+}

@@ -1,0 +1,339 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>The purpose of a block read, which determines how it uses the cache.</summary>
+internal enum BlockUse
+{
+    /// <summary>A point read.</summary>
+    Point,
+
+    /// <summary>A range scan.</summary>
+    Scan,
+
+    /// <summary>A job's sequential read. It reads ahead and does not fill the cache.</summary>
+    Pass,
+
+    /// <summary>A job's random read. It does not read ahead or fill the cache.</summary>
+    Sample,
+
+    /// <summary>A verification, which always reads from disk.</summary>
+    Check,
+}
+
+/// <summary>
+/// An open table file, which any thread may read. Each block is verified whenever it is read from disk.
+/// </summary>
+internal sealed class TableFile : EngineFile
+{
+    private readonly BlockCache _cache;
+    private readonly ulong _cacheFile;
+    private Block? _filter;
+    private Block? _root;
+
+    private TableFile(
+        IFileSystem files, IFile file, TableInfo info, TableFooter footer, BlockCache cache, ValueFiles values,
+        bool hasReserve)
+        : base(files, file)
+    {
+        _cache = cache;
+        _cacheFile = cache.NewFile(hasReserve);
+        Info = info;
+        Footer = footer;
+        Properties = ReadProperties();
+        (byte[] smallest, byte[] end) = Properties.Bounds();
+        bool isWithin = smallest.AsSpan().SequenceCompareTo(info.Smallest) <= 0 && info.End.AsSpan().SequenceCompareTo(end) <= 0;
+        if (Properties.Records != info.Records || !isWithin)
+        {
+            throw new CorruptFileException(file.Path, footer.Properties.Offset, "the properties are not those in the manifest");
+        }
+
+        _filter = Read(footer.Filter, "the filter", pool: null);
+        _root = Read(footer.Index, "the index", pool: null);
+        IsCut = !smallest.AsSpan().SequenceEqual(info.Smallest) || !end.AsSpan().SequenceEqual(info.End);
+        Ranges = IsCut ? Properties.Ranges.Within(info.Smallest, info.End) : Properties.Ranges;
+        Bytes = IsCut ? VisibleBytes() : info.Length;
+        Values = [.. Properties.Values.Select(use => values.Open(use.File, use.Length))];
+        ValueBytes = (long)((Int128)Properties.Values.Sum(static use => use.Bytes) * Bytes / info.Length);
+        foreach (ValueFile held in Values) { held.UseCache(cache, hasReserve); }
+        foreach (ValueFile held in Values) { held.Acquire(); } // Last, so that a failure leaks no reference.
+    }
+
+    public TableInfo Info { get; }
+
+    public override string Name => Info.Name;
+
+    public override long Length => Info.Length;
+
+    public override ulong Order => 2 * Info.Number;
+
+    public TableFooter Footer { get; }
+
+    public TableProperties Properties { get; }
+
+    // True if the manifest's bounds are narrower than the file's, because a split gave the rest to another engine.
+    public bool IsCut { get; }
+
+    // The size of the visible part, to the nearest block.
+    public long Bytes { get; }
+
+    // Bytes of value files that it points to. For a cut table this is an estimate.
+    public long ValueBytes { get; }
+
+    public bool HasLargeValues => Footer.Version >= TableFormat.HeadsVersion;
+
+    // The size that the compaction picker uses. Large values count, or their pointers would keep garbage for too long.
+    public long LevelBytes => Bytes + (HasLargeValues ? ValueBytes : 0);
+
+    // The deleted ranges, which hide the records of older tables.
+    public KeyRanges Ranges { get; }
+
+    // The value files that it points into, in the order of Properties.Values.
+    public ImmutableArray<ValueFile> Values { get; }
+
+    // The root block of the index. Like the filter, it stays in memory outside the cache while the file is open.
+    public Block Root => _root ?? ReadAgain(ref _root, Footer.Index, "the index");
+
+    public static TableFile Open(
+        IFileSystem files, string directory, TableInfo info, BlockCache cache, ValueFiles values,
+        bool hasReserve = false)
+    {
+        string path = EngineFiles.PathOf(directory, info.Name);
+        IFile file = EngineFiles.OpenExisting(files, path, OpenMode.Read);
+        try
+        {
+            long length = file.Length;
+            if (length != info.Length || length < TableFooter.Bytes)
+            {
+                throw new CorruptFileException(path, length, $"it has {length} bytes, the manifest says {info.Length}");
+            }
+
+            return new TableFile(files, file, info, ReadFooter(file, info), cache, values, hasReserve);
+        }
+        catch
+        {
+            file.Dispose();
+            throw;
+        }
+    }
+
+    public bool MayContain(ulong hash) => BloomFilter.MayContain((_filter ?? ReadAgain(ref _filter, Footer.Filter, "the filter")).Span, hash);
+
+    // Returns a verified block, with a reference for the caller.
+    public Block ReadBlock(BlockHandle handle, BlockUse use)
+    {
+        if (use == BlockUse.Check) { return ReadFromDisk(handle, "the block"); }
+        bool isForJob = use is BlockUse.Pass or BlockUse.Sample;
+        if (_cache.Find(_cacheFile, handle.Offset, isForJob) is { } known)
+        {
+            if (known.StoredLength == handle.Length) { return known; }
+            known.Release(); // A damaged index may name part of another block.
+        }
+
+        Block block = ReadFromDisk(handle, "the block");
+        if (!isForJob) { _cache.Add(_cacheFile, handle.Offset, block, use == BlockUse.Scan); }
+        return block;
+    }
+
+    // Returns a verified block for a sequential reader. It bypasses the cache, which would mostly miss.
+    public Block ReadSequential(BlockHandle handle, ReadAhead ahead)
+    {
+        if (ahead.TryRead(File, handle.Offset, StoredBlock.BytesOf(Footer.Version, handle.Length), out ReadOnlySpan<byte> stored))
+        {
+            BlockPool pool = _cache.PoolFor(_cacheFile, handle.Offset);
+            Block block = pool.Rent(stored.Length);
+            stored.CopyTo(block.Span);
+            if (StoredBlock.Open(ref block, Info.Number, handle, Footer.Version, pool) is null) { return block; }
+            block.Release();
+        }
+
+        return ReadFromDisk(handle, "the block"); // Reports the defect, unless it was transient.
+    }
+
+    // Returns the value file that a pointer of this table refers to.
+    public ValueFile FileOf(ValuePointer pointer) => Values[IndexOf(pointer)];
+
+    public int IndexOf(ValuePointer pointer)
+    {
+        int low = 0;
+        int high = Values.Length;
+        while (low < high)
+        {
+            int middle = (low + high) / 2;
+            if (Values[middle].Number < pointer.File) { low = middle + 1; }
+            else { high = middle; }
+        }
+
+        return low < Values.Length && Values[low].Number == pointer.File
+            ? low
+            : throw new CorruptFileException(Path, 0, $"a value is said to be in file {pointer.File:x16}, which the properties do not name");
+    }
+
+    public bool IsCached(BlockHandle handle) => _cache.Contains(_cacheFile, handle.Offset);
+
+    // Starts the disk read of a block that a reader will need.
+    public void Prefetch(BlockHandle handle) =>
+        File.Prefetch(handle.Offset, StoredBlock.BytesOf(Footer.Version, handle.Length));
+
+    // As ReadBlock, but it bypasses the block cache.
+    public Block ReadFromDisk(BlockHandle handle, string what)
+    {
+        return Read(handle, what, _cache.PoolFor(_cacheFile, handle.Offset));
+    }
+
+    // Verifies the footer, properties, filter and index root on disk, and returns their size.
+    private long CheckMetadata()
+    {
+        if (File.Length != Info.Length) { throw new CorruptFileException(Path, File.Length, $"it has {File.Length} bytes, the manifest says {Info.Length}"); }
+        if (ReadFooter(File, Info) != Footer)
+        {
+            throw new CorruptFileException(
+                Path, Info.Length - TableFooter.Bytes, "the footer has changed since the file was opened");
+        }
+
+        ReadFromDisk(Footer.Properties, "the properties").Release();
+        ReadFromDisk(Footer.Filter, "the filter").Release();
+        ReadFromDisk(Footer.Index, "the index").Release();
+        return TableFooter.Bytes + Footer.Properties.Length + (long)Footer.Filter.Length + Footer.Index.Length;
+    }
+
+    // The position is a key. The first step also verifies the metadata blocks.
+    public override byte[]? Check(byte[] from, long limit, ref long bytes)
+    {
+        if (from.Length == 0) { bytes += CheckMetadata(); }
+        var cursor = new TableCursor(BlockUse.Check);
+        try
+        {
+            cursor.On(this);
+            for (cursor.Seek(from); cursor.IsValid; cursor.NextBlock())
+            {
+                if (bytes >= limit) { return cursor.Key.ToArray(); }
+                bytes += cursor.Block.StoredLength;
+            }
+
+            return null;
+        }
+        finally
+        {
+            cursor.Release();
+        }
+    }
+
+    public override bool Rest()
+    {
+        _filter?.Release();
+        _root?.Release();
+        (_filter, _root) = (null, null);
+        return base.Rest();
+    }
+
+    public override void DropCachedBlocks() => _cache.DropFile(_cacheFile);
+
+    protected override void ReleaseHeld()
+    {
+        _filter?.Release();
+        _root?.Release();
+        foreach (ValueFile file in Values) { file.Release(); }
+    }
+
+    // Returns the offset of the data block that a seek for the key would reach. It reads only the index.
+    public long OffsetOf(ReadOnlySpan<byte> key, TableCursor cursor) => cursor.On(this).TryLocate(key, out BlockHandle block) ? block.Offset : Footer.Index.Offset;
+
+    // The index root divides the file into parts of about equal size. Returns their number, and how many end with a key
+    // that passes the test.
+    public (int All, int Passing) CountParts(KeyTest test)
+    {
+        var index = new BlockCursor();
+        Root.Acquire();
+        index.Reset(Root, Path, Footer.Index.Offset);
+        try
+        {
+            (int all, int passing) = (0, 0);
+            for (index.SeekFirst(); index.IsValid; index.Next())
+            {
+                if (!Info.MayHold(index.Key)) { continue; } // The part belongs to another engine.
+                all++;
+                if (test(index.Key)) { passing++; }
+            }
+
+            return (all, passing);
+        }
+        finally
+        {
+            index.Clear();
+        }
+    }
+
+    private long VisibleBytes()
+    {
+        var cursor = new TableCursor(BlockUse.Check);
+        try { return Math.Max(1, OffsetOf(Info.End, cursor) - OffsetOf(Info.Smallest, cursor)); }
+        finally { cursor.Release(); }
+    }
+
+    private TableProperties ReadProperties()
+    {
+        Block block = ReadFromDisk(Footer.Properties, "the properties");
+        TableProperties? properties = TableProperties.TryRead(block.Span, Footer.Version);
+        block.Release();
+        return properties ?? throw new CorruptFileException(Path, Footer.Properties.Offset, "the properties are malformed");
+    }
+
+    // Reloads a block that Rest has dropped.
+    private Block ReadAgain(ref Block? block, BlockHandle handle, string what)
+    {
+        using (Exclusive.Enter(Gate)) { return block ??= Read(handle, what, pool: null); }
+    }
+
+    // Reads directly into the block's final memory.
+    private Block Read(BlockHandle handle, string what, BlockPool? pool)
+    {
+        try { return ReadOnce(handle, what, pool); }
+        catch (CorruptFileException)
+        {
+            // A damaged block costs the whole replica, so read it again from disk first. A bit may have flipped in
+            // transit or in the page cache.
+            File.ForgetCached(handle.Offset, StoredBlock.BytesOf(Footer.Version, handle.Length));
+            return ReadOnce(handle, what, pool);
+        }
+        catch (DiskException refusal) when (refusal.Fault == DiskFault.Failed && IsLost(handle.Offset, StoredBlock.BytesOf(Footer.Version, handle.Length)))
+        {
+            throw new CorruptFileException(Path, handle.Offset, $"{what} cannot be read ({refusal.Message})");
+        }
+    }
+
+    private Block ReadOnce(BlockHandle handle, string what, BlockPool? pool)
+    {
+        int bytes = StoredBlock.BytesOf(Footer.Version, handle.Length);
+        Block block = pool?.Rent(bytes) ?? new Block(bytes);
+        try
+        {
+            string? defect = File.Read(handle.Offset, block.Span) == bytes
+                ? StoredBlock.Open(ref block, Info.Number, handle, Footer.Version, pool)
+                : "is cut short";
+            if (defect is not null) { throw new CorruptFileException(Path, handle.Offset, $"{what} {defect}"); }
+            block.StoredLength = handle.Length;
+            return block;
+        }
+        catch
+        {
+            block.Release();
+            throw;
+        }
+    }
+
+    private static TableFooter ReadFooter(IFile file, TableInfo info)
+    {
+        long offset = info.Length - TableFooter.Bytes;
+        Span<byte> end = stackalloc byte[TableFooter.Bytes];
+        if (EngineFiles.Read(file, offset, end, "the footer") != TableFooter.Bytes)
+        {
+            throw new CorruptFileException(file.Path, offset, "the footer is cut short");
+        }
+
+        return TableFooter.TryRead(end, info.Number, info.Length, out TableFooter footer) is { } defect
+            ? throw new CorruptFileException(file.Path, offset, defect)
+            : footer;
+    }
+}

@@ -1,0 +1,207 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>The manifest's entry for a table file.</summary>
+/// <param name="Number">
+/// The file number, which is its name and part of each checksum. An engine never reuses one.
+/// </param>
+/// <param name="Length">The file size in bytes.</param>
+/// <param name="Records">The number of records, including tombstones.</param>
+/// <param name="Smallest">The inclusive lower bound of its visible keys and deleted ranges.</param>
+/// <param name="End">The exclusive upper bound of its visible keys and deleted ranges.</param>
+internal sealed record TableInfo(ulong Number, long Length, ulong Records, byte[] Smallest, byte[] End)
+{
+    public string Name => TableFormat.NameOf(Number);
+
+    // Narrows the bounds, or returns null if nothing remains. An empty upper bound means no bound.
+    public TableInfo? Within(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
+    {
+        byte[] smallest = lower.SequenceCompareTo(Smallest) > 0 ? lower.ToArray() : Smallest;
+        byte[] end = !upper.IsEmpty && upper.SequenceCompareTo(End) < 0 ? upper.ToArray() : End;
+        return smallest.AsSpan().SequenceCompareTo(end) < 0 ? this with { Smallest = smallest, End = end } : null;
+    }
+
+    public bool Overlaps(TableInfo other) => Overlaps(other.Smallest, other.End);
+
+    public bool Overlaps(ReadOnlySpan<byte> smallest, ReadOnlySpan<byte> end) =>
+        Smallest.AsSpan().SequenceCompareTo(end) < 0 && smallest.SequenceCompareTo(End) < 0;
+
+    public bool MayHold(ReadOnlySpan<byte> key) => Smallest.AsSpan().SequenceCompareTo(key) <= 0 && key.SequenceCompareTo(End) < 0;
+}
+
+/// <summary>The location of a block. The length excludes the trailer.</summary>
+internal readonly record struct BlockHandle(long Offset, int Length)
+{
+    public void Write(ByteWriter writer)
+    {
+        writer.VarUInt((ulong)Offset);
+        writer.VarUInt((ulong)Length);
+    }
+
+    // Returns false unless the bytes are the handle of a block that ends within the limit.
+    public static bool TryRead(ReadOnlySpan<byte> bytes, long limit, out BlockHandle handle)
+    {
+        var reader = new ByteReader(bytes);
+        ulong offset = reader.VarUInt();
+        ulong length = reader.VarUInt();
+        bool fits = reader.AtEnd && IsWithin(offset, length, limit);
+        handle = fits ? new BlockHandle((long)offset, (int)length) : default;
+        return fits;
+    }
+
+    public static bool IsWithin(ulong offset, ulong length, long limit) =>
+        limit >= StoredBlock.ChecksumBytes && length <= int.MaxValue - 1 - StoredBlock.ChecksumBytes
+        && offset <= (ulong)limit && length + StoredBlock.ChecksumBytes <= (ulong)limit - offset;
+}
+
+/// <summary>The end of a table file, which locates the filter, the properties and the index.</summary>
+internal readonly record struct TableFooter(BlockHandle Filter, BlockHandle Properties, BlockHandle Index, int IndexDepth, uint Version)
+{
+    public const int Bytes = 64;
+
+    public void Write(ByteWriter writer, ulong number)
+    {
+        int start = writer.Length;
+        writer.U64((ulong)Filter.Offset);
+        writer.U32((uint)Filter.Length);
+        writer.U64((ulong)Properties.Offset);
+        writer.U32((uint)Properties.Length);
+        writer.U64((ulong)Index.Offset);
+        writer.U32((uint)Index.Length);
+        writer.U32((uint)IndexDepth);
+        writer.U64(number);
+        writer.U32(Version);
+        writer.U32(Crc32C.Compute(writer.Written[start..]));
+        writer.U64(TableFormat.Magic);
+    }
+
+    // Returns a description of the footer's defect, or null if it is valid.
+    public static string? TryRead(ReadOnlySpan<byte> bytes, ulong number, long fileLength, out TableFooter footer)
+    {
+        footer = default;
+        if (BinaryPrimitives.ReadUInt64LittleEndian(bytes[56..]) != TableFormat.Magic)
+        {
+            return "the file does not end with a table footer";
+        }
+
+        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[52..]) != Crc32C.Compute(bytes[..52]))
+        {
+            return "the footer's checksum does not match";
+        }
+
+        uint version = BinaryPrimitives.ReadUInt32LittleEndian(bytes[48..]);
+        if (version is < TableFormat.PlainVersion or > TableFormat.HeadsVersion)
+        {
+            return $"format version {version} is not known, only {TableFormat.PlainVersion} to {TableFormat.HeadsVersion}";
+        }
+
+        ulong named = BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]);
+        if (named != number) { return $"this is file {named:x16}, expected {number:x16}"; }
+
+        long limit = fileLength - Bytes;
+        uint depth = BinaryPrimitives.ReadUInt32LittleEndian(bytes[36..]);
+        if (!Handle(bytes, limit, out BlockHandle filter) || !Handle(bytes[12..], limit, out BlockHandle properties)
+            || !Handle(bytes[24..], limit, out BlockHandle index) || depth is < 1 or > TableFormat.MaxIndexDepth)
+        {
+            return "the footer points outside of the file";
+        }
+
+        footer = new TableFooter(filter, properties, index, (int)depth, version);
+        return null;
+    }
+
+    private static bool Handle(ReadOnlySpan<byte> bytes, long limit, out BlockHandle handle)
+    {
+        ulong offset = BinaryPrimitives.ReadUInt64LittleEndian(bytes);
+        uint length = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]);
+        bool fits = BlockHandle.IsWithin(offset, length, limit);
+        handle = fits ? new BlockHandle((long)offset, (int)length) : default;
+        return fits;
+    }
+}
+
+/// <summary>The statistics and bounds that a table file stores about itself.</summary>
+/// <param name="Records">The number of records, including tombstones.</param>
+/// <param name="Tombstones">The number of tombstones.</param>
+/// <param name="DataBlocks">Blocks that hold records.</param>
+/// <param name="KeyBytes">Bytes of all keys, uncompressed.</param>
+/// <param name="ValueBytes">Bytes of all values, including those in value files.</param>
+/// <param name="Smallest">First key.</param>
+/// <param name="Largest">Last key.</param>
+/// <param name="Ranges">
+/// The deleted ranges. They hide only the records of older files, never those of this file.
+/// </param>
+internal sealed record TableProperties(
+    ulong Records, ulong Tombstones, ulong DataBlocks, ulong KeyBytes, ulong ValueBytes, byte[] Smallest, byte[] Largest, KeyRanges Ranges)
+{
+    // The latest EngineKeys.WrittenAt of its keys, or ulong.MaxValue if that is unknown.
+    public ulong Newest { get; init; } = ulong.MaxValue;
+
+    // The value files that it points into, sorted by number.
+    public ValueUse[] Values { get; init; } = [];
+
+    // Returns the inclusive lower and the exclusive upper bound of the keys and deleted ranges.
+    public (byte[] Smallest, byte[] End) Bounds()
+    {
+        byte[] end = [.. Largest, 0];
+        if (Ranges.IsEmpty) { return (Smallest, end); }
+        byte[] lower = Ranges[0].Lower;
+        byte[] upper = Ranges[^1].Upper;
+        return (lower.AsSpan().SequenceCompareTo(Smallest) < 0 ? lower : Smallest, upper.AsSpan().SequenceCompareTo(end) > 0 ? upper : end);
+    }
+
+    public void Write(ByteWriter writer, uint version)
+    {
+        writer.VarUInt(Records);
+        writer.VarUInt(Tombstones);
+        writer.VarUInt(DataBlocks);
+        writer.VarUInt(KeyBytes);
+        writer.VarUInt(ValueBytes);
+        writer.Bytes(Smallest);
+        writer.Bytes(Largest);
+        if (version >= TableFormat.RangesVersion) { Ranges.Write(writer); }
+        if (version >= TableFormat.TimesVersion) { writer.VarUInt(Newest); }
+        if (version < TableFormat.ValuesVersion) { return; }
+        writer.VarUInt((ulong)Values.Length);
+        foreach (ValueUse use in Values) { use.Write(writer); }
+    }
+
+    public static TableProperties? TryRead(ReadOnlySpan<byte> bytes, uint version)
+    {
+        var reader = new ByteReader(bytes);
+        TableProperties? properties = new(
+            reader.VarUInt(), reader.VarUInt(), reader.VarUInt(), reader.VarUInt(), reader.VarUInt(),
+            reader.Bytes().ToArray(), reader.Bytes().ToArray(), KeyRanges.None);
+        if (version >= TableFormat.RangesVersion) { properties = KeyRanges.TryRead(ref reader) is { } ranges ? properties with { Ranges = ranges } : null; }
+        if (version >= TableFormat.TimesVersion && properties is not null) { properties = properties with { Newest = reader.VarUInt() }; }
+        if (version >= TableFormat.ValuesVersion && properties is not null) { properties = ValueUse.TryRead(ref reader) is { } values ? properties with { Values = values } : null; }
+        return reader.AtEnd ? properties : null;
+    }
+}
+
+/// <summary>The constants of table files. Files.md has the whole format.</summary>
+internal static class TableFormat
+{
+    public const ulong Magic = 0x315453534D4C5251; // "QRLMSST1"
+    public const uint PlainVersion = 1;  // No block is compressed.
+    public const uint MarkedVersion = 2; // Each block has a byte that says whether it is compressed.
+    public const uint RangesVersion = 3; // Adds deleted ranges.
+    public const uint TimesVersion = 4;  // Adds the time of the latest key.
+    public const uint ValuesVersion = 5; // Adds pointers into value files.
+    public const uint HeadsVersion = 6;  // Adds pointers with a head.
+    public const int MaxIndexDepth = 32; // A level has at most half as many blocks as the one below.
+    public const string Extension = ".sst";
+
+    private static readonly SearchValues<char> HexDigits = SearchValues.Create("0123456789abcdef");
+
+    public static string NameOf(ulong number) => $"{number:x16}{Extension}";
+
+    public static bool IsName(string name) => IsNumber(name, Extension);
+
+    public static bool IsNumber(string name, string extension) =>
+        name.Length == 16 + extension.Length && name.EndsWith(extension, StringComparison.Ordinal)
+        && !name.AsSpan(0, 16).ContainsAnyExcept(HexDigits);
+}

@@ -1,0 +1,337 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// An immutable set of tables (LevelDB's Version), which keeps its files on disk while it is referenced. The files of
+/// level 0 may overlap, and are ordered newest first. Those of each lower level are sorted and disjoint. Of two records
+/// of a key, the one in the higher level is newer.
+/// </summary>
+internal sealed class TableSet : Shared
+{
+    public const int LevelCount = 7; // 64 MiB * 10^5 at the bottom: never reached.
+    public const int Bottom = LevelCount - 1;
+
+    private readonly long[] _bytes = new long[LevelCount];
+    private readonly long[] _weights = new long[LevelCount];
+    private readonly long _bottomRecordBytes; // The average size of a record in the bottom level.
+
+    // Takes a reference on every table, which holds its value files.
+    public TableSet(ImmutableArray<ImmutableArray<TableFile>> levels, LiveValues? values = null)
+    {
+        Levels = levels;
+        Values = values ?? LiveValues.None.With([], levels.SelectMany(static level => level));
+        for (int level = 0; level < LevelCount; level++)
+        {
+            foreach (TableFile table in levels[level])
+            {
+                table.Acquire();
+                _bytes[level] += table.LevelBytes;
+                Bytes += table.Bytes;
+                ValueBytes += table.ValueBytes;
+                HasLargeValues |= table.HasLargeValues;
+                Records += (long)table.Info.Records;
+            }
+        }
+
+        _bottomRecordBytes = levels[Bottom].IsEmpty ? 0 : _bytes[Bottom] / levels[Bottom].Sum(static table => (long)table.Info.Records);
+        for (int level = 1; level < Bottom; level++) { _weights[level] = levels[level].Sum(table => WeightOf(table)); }
+        ImmutableArray<ImmutableArray<TableFile>> level0 = RunsOf(levels[0]);
+        Level0Runs = level0.Length;
+        Runs = [.. level0, .. levels.Skip(1).Where(static level => !level.IsEmpty)];
+        Ranges = [.. Runs.Select(RangesOf)];
+        NewestFrom = [.. Runs.Select((_, first) => Runs.Skip(first).Max(static run => run.Max(static table => table.Properties.Newest)))];
+        RangeHull = Ranges.Aggregate(KeyRanges.None, static (hull, ranges) => ranges.IsEmpty ? hull : hull.HullWith(ranges[0].Lower, ranges[^1].Upper));
+        Hidden = RangeHull.IsEmpty ? [] : FindHidden();
+    }
+
+    public ImmutableArray<ImmutableArray<TableFile>> Levels { get; }
+
+    // The sorted runs in the order in which readers search them, newest first: the runs of level 0, then the non-empty
+    // levels. The files of a run are sorted and disjoint.
+    public ImmutableArray<ImmutableArray<TableFile>> Runs { get; }
+
+    // By run: the latest write time of a key in that run or an older one.
+    public ImmutableArray<ulong> NewestFrom { get; }
+
+    // By run: its deleted ranges, which hide the records of older runs.
+    public ImmutableArray<KeyRanges> Ranges { get; }
+
+    // One range that covers all deleted ranges, so that most reads need no search.
+    public KeyRanges RangeHull { get; }
+
+    public LiveValues Values { get; }
+
+    // The bytes in value files that newer deleted ranges hide. FindHiddenParts sets it.
+    public long HiddenValueBytes { get; private set; }
+
+    // True if those bytes are worth a compaction. It rewrites only tables, so it writes at most a quarter as much.
+    public bool HidesValues => HiddenValueBytes > Math.Max(Values.Bytes / 8, 4 * Bytes);
+
+    // Adjacent bottom files that newer deleted ranges mostly hide. FindHiddenParts sets it.
+    public ImmutableArray<TableFile> MostlyHidden { get; private set; } = [];
+
+    // The files that a compaction of level 0 may skip. FindHiddenParts sets it.
+    public ImmutableArray<TableFile> Untouched { get; private set; } = [];
+
+    // The files that newer deleted ranges cover entirely.
+    public ImmutableArray<TableFile> Hidden { get; }
+
+    // The number of runs (Pebble's sublevels) in level 0. A point read consults at most one file of each.
+    public int Level0Runs { get; }
+
+    public long Bytes { get; }
+
+    // Bytes of value files that the tables point to.
+    public long ValueBytes { get; }
+
+    public bool HasLargeValues { get; }
+
+    public long DiskBytes => Bytes + Values.Bytes + Values.HashBytes;
+
+    public long Records { get; }
+
+    // True if no other set, and no job, has any of its tables.
+    public bool HoldsAlone => Levels.All(static level => level.All(static table => table.IsHeldBy(1)));
+
+    // Reopens the files that Rest has closed.
+    public void Wake()
+    {
+        foreach (EngineFile file in Levels.SelectMany(static level => level).Concat<EngineFile>(Values.Files)) { file.Wake(); }
+    }
+
+    // See EngineFile.Rest.
+    public bool Rest()
+    {
+        bool wereOpen = Values.Rest();
+        foreach (ImmutableArray<TableFile> level in Levels)
+        {
+            foreach (TableFile table in level) { wereOpen |= table.Rest(); }
+        }
+
+        return wereOpen;
+    }
+
+    // True if no level below has files.
+    public bool IsLowest(int level) => Levels.Skip(level + 1).All(static below => below.IsEmpty);
+
+    // The sum of TableFile.LevelBytes.
+    public long BytesOf(int level) => _bytes[level];
+
+    // The compensated size: if most records are tombstones, it adds an estimate of the space that they will free. By
+    // its own size, such a file would wait too long for a compaction.
+    public long WeightOf(TableFile table) =>
+        table.LevelBytes
+        + (Math.Max(0, (2 * (long)table.Properties.Tombstones) - (long)table.Info.Records) * _bottomRecordBytes);
+
+    // The sum over a level. It is 0 for level 0 and the bottom.
+    public long WeightOf(int level) => _weights[level];
+
+    // Returns the index of the first file in a sorted level that ends after the key.
+    public static int FirstNotBefore(ImmutableArray<TableFile> level, ReadOnlySpan<byte> key)
+    {
+        int low = 0;
+        int high = level.Length;
+        while (low < high)
+        {
+            int middle = (low + high) / 2;
+            if (level[middle].Info.End.AsSpan().SequenceCompareTo(key) <= 0) { low = middle + 1; }
+            else { high = middle; }
+        }
+
+        return low;
+    }
+
+    // Recovery would reject a manifest that breaks these rules, so an edit checks them before it is written.
+    public void CheckInvariants(ulong nextFile)
+    {
+        for (int level = 0; level < LevelCount; level++)
+        {
+            TableInfo? previous = null;
+            foreach (TableFile file in Levels[level])
+            {
+                TableInfo table = file.Info;
+                Invariant.Holds(table.Number < nextFile, $"table {table.Number}, but the next number is {nextFile}");
+                Invariant.Holds(
+                    level == 0 || previous is null || previous.End.AsSpan().SequenceCompareTo(table.Smallest) <= 0,
+                    $"tables {previous?.Number} and {table.Number} overlap in level {level}");
+                previous = table;
+            }
+        }
+    }
+
+    // Reads files, and must run before the set is shared.
+    public void FindHiddenParts(EngineOptions options)
+    {
+        HiddenValueBytes = HiddenValues.Estimate(this);
+        MostlyHidden = HiddenRecords.Find(this, options.FileBytes / 4);
+        Untouched = UntouchedFiles.Find(this, options);
+    }
+
+    // Returns a new set, which the caller owns. It does not mark the removed files as obsolete.
+    public TableSet With(IReadOnlyCollection<TableFile> removed, IReadOnlyCollection<(int Level, TableFile Table)> added)
+    {
+        var levels = new List<TableFile>[LevelCount];
+        for (int level = 0; level < LevelCount; level++) { levels[level] = [.. Levels[level].Where(table => !removed.Contains(table))]; }
+        int missing = removed.Count - (Levels.Sum(static all => all.Length) - levels.Sum(static kept => kept.Count));
+        Invariant.Holds(missing == 0, $"{missing} of {removed.Count} removed tables are not in the set");
+        foreach ((int level, TableFile table) in added) { levels[level].Add(table); }
+        return Of(levels, Values.With(removed, added.Select(static entry => entry.Table)));
+    }
+
+    public static TableSet Of(IReadOnlyList<List<TableFile>> levels, LiveValues? values = null)
+    {
+        levels[0].Sort(static (a, b) => b.Info.Number.CompareTo(a.Info.Number));
+        return new TableSet([[.. levels[0]], .. levels.Skip(1).Select(Sorted)], values);
+    }
+
+    // Places each file one run above the highest older file that it overlaps. Returns the newest run first.
+    private static ImmutableArray<ImmutableArray<TableFile>> RunsOf(ImmutableArray<TableFile> newestFirst)
+    {
+        var runs = new List<List<TableFile>>();
+        for (int i = newestFirst.Length - 1; i >= 0; i--)
+        {
+            TableInfo info = newestFirst[i].Info;
+            int run = runs.FindLastIndex(files => files.Exists(file => file.Info.Overlaps(info))) + 1;
+            if (run == runs.Count) { runs.Add([]); }
+            runs[run].Add(newestFirst[i]);
+        }
+
+        runs.Reverse();
+        return [.. runs.Select(Sorted)];
+    }
+
+    // The files must be sorted and disjoint.
+    public static KeyRanges RangesOf(ImmutableArray<TableFile> files) => KeyRanges.Join(files.Select(static file => file.Ranges));
+
+    private ImmutableArray<TableFile> FindHidden()
+    {
+        var hidden = new List<TableFile>();
+        KeyRanges above = KeyRanges.None;
+        for (int run = 0; run < Runs.Length; run++)
+        {
+            if (!above.IsEmpty) { hidden.AddRange(Runs[run].Where(file => above.Cover(file.Info.Smallest, file.Info.End))); }
+            above = above.Union(Ranges[run]);
+        }
+
+        return [.. hidden];
+    }
+
+    private static ImmutableArray<TableFile> Sorted(List<TableFile> files)
+    {
+        files.Sort(static (a, b) => a.Info.Smallest.AsSpan().SequenceCompareTo(b.Info.Smallest));
+        return [.. files];
+    }
+
+    protected override void Free()
+    {
+        foreach (ImmutableArray<TableFile> level in Levels)
+        {
+            foreach (TableFile table in level) { table.Release(); }
+        }
+    }
+}
+
+/// <summary>Iterates over the files of a sorted run as one source.</summary>
+/// <param name="tables">The files.</param>
+/// <param name="use">The purpose of its block reads.</param>
+/// <param name="deleted">The run's deleted ranges, which hide the records of older sources.</param>
+internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRanges deleted) : SourceCursor
+{
+    private readonly TableCursor _cursor = new(use);
+    private int _at = -1;
+    private int _near; // The search hint for the deleted ranges.
+
+    public override bool IsValid => _at >= 0 && _cursor.IsValid;
+
+    public override ReadOnlySpan<byte> Key => _cursor.Key;
+
+    public override ReadOnlySpan<byte> Value => _cursor.Value;
+
+    public override bool IsTombstone => _cursor.IsTombstone;
+
+    public override ValuePointer Pointer => _cursor.Pointer;
+
+    public override ValueHead Head => _cursor.Head;
+
+    public override ReadOnlySpan<byte> StoredValue => _cursor.StoredValue;
+
+    public override ulong ValueHash => _cursor.ValueHash;
+
+    public override void SeekFirst()
+    {
+        if (To(0)) { _cursor.SeekFirst(); }
+        PassEmptyForward();
+    }
+
+    public override void SeekLast()
+    {
+        if (To(tables.Length - 1)) { _cursor.SeekLast(); }
+        PassEmptyBackward();
+    }
+
+    public override void Seek(ReadOnlySpan<byte> key)
+    {
+        if (To(TableSet.FirstNotBefore(tables, key))) { _cursor.Seek(key); }
+        PassEmptyForward();
+    }
+
+    public override void SeekBefore(ReadOnlySpan<byte> key)
+    {
+        int at = TableSet.FirstNotBefore(tables, key);
+        if (at == tables.Length || tables[at].Info.Smallest.AsSpan().SequenceCompareTo(key) >= 0) { at--; }
+        if (To(at)) { _cursor.SeekBefore(key); }
+        PassEmptyBackward();
+    }
+
+    public override void Next()
+    {
+        _cursor.Next();
+        PassEmptyForward();
+    }
+
+    public override void Previous()
+    {
+        _cursor.Previous();
+        PassEmptyBackward();
+    }
+
+    public override bool HidesOlder => !deleted.IsEmpty;
+
+    public override bool Pass(SourceCursor older, bool isForward)
+    {
+        int range = deleted.Find(older.Key, ref _near);
+        if (range < 0) { return false; }
+        if (isForward) { older.Seek(deleted[range].Upper); }
+        else { older.SeekBefore(deleted[range].Lower); }
+        return true;
+    }
+
+    public override void Release()
+    {
+        _at = -1;
+        _cursor.Release();
+    }
+
+    /// <inheritdoc cref="TableCursor.TakeDamagedEnd"/>
+    protected byte[]? TakeDamagedEnd() => _cursor.TakeDamagedEnd();
+
+    // A file may have no record on this side of the key, because of a deleted range at its edge or a split.
+    private void PassEmptyForward()
+    {
+        while (_at >= 0 && !_cursor.IsValid && To(_at + 1)) { _cursor.SeekFirst(); }
+    }
+
+    private void PassEmptyBackward()
+    {
+        while (_at >= 0 && !_cursor.IsValid && To(_at - 1)) { _cursor.SeekLast(); }
+    }
+
+    private bool To(int at)
+    {
+        _at = at < tables.Length ? at : -1;
+        if (_at >= 0) { _cursor.On(tables[_at]); }
+        return _at >= 0;
+    }
+}

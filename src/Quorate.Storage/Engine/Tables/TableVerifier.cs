@@ -1,0 +1,54 @@
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>Verifies every byte of a table file, including the part outside the manifest's bounds.</summary>
+internal static class TableVerifier
+{
+    /// <exception cref="CorruptFileException">The file is damaged.</exception>
+    public static void Verify(TableFile table)
+    {
+        var cursor = new TableCursor(BlockUse.Check);
+        try { Verify(table, cursor); }
+        finally { cursor.Release(); }
+    }
+
+    private static void Verify(TableFile table, TableCursor cursor)
+    {
+        var last = new ByteWriter();
+        ulong records = 0;
+        ulong tombstones = 0;
+        ulong keyBytes = 0;
+        ulong valueBytes = 0;
+        var uses = new SortedDictionary<ulong, (long Values, long Bytes)>();
+        cursor.On(table).SeekFirst();
+        for (; cursor.IsValid; cursor.Next())
+        {
+            bool isAscending = records == 0
+                ? cursor.Key.SequenceEqual(table.Properties.Smallest)
+                : cursor.Key.SequenceCompareTo(last.Written) > 0;
+            if (!isAscending) { throw new CorruptFileException(table.Path, 0, $"record {records} is out of order"); }
+            last.Clear();
+            last.Raw(cursor.Key);
+            records++;
+            keyBytes += (ulong)cursor.Key.Length;
+            ValuePointer pointer = cursor.Pointer;
+            valueBytes += (ulong)cursor.Head.Length;
+            if (!pointer.IsNone)
+            {
+                (long values, long bytes) = uses.GetValueOrDefault(pointer.File);
+                uses[pointer.File] = (values + 1, bytes + pointer.StoredBytes);
+            }
+
+            if (cursor.IsTombstone) { tombstones++; }
+        }
+
+        TableProperties stated = table.Properties;
+        if (records != stated.Records || tombstones != stated.Tombstones || keyBytes != stated.KeyBytes || valueBytes != stated.ValueBytes
+            || !last.Written.SequenceEqual(stated.Largest)
+            || !stated.Values.Select(static use => (use.File, (use.Values, use.Bytes))).SequenceEqual(uses.Select(static use => (use.Key, use.Value))))
+        {
+            throw new CorruptFileException(table.Path, table.Footer.Properties.Offset, "the properties and the records disagree");
+        }
+    }
+}

@@ -1,0 +1,190 @@
+using System.Runtime.InteropServices;
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// Writes a table file from strictly ascending keys. The file is valid only after <see cref="Finish"/>.
+/// </summary>
+internal sealed class TableWriter : IDisposable
+{
+    private const int WriteBytes = 256 * 1024; // Bytes handed to the file system at a time.
+    private const int LargeValueFactor = 8; // A table points to at most this many times its target size.
+
+    private readonly IFile _file;
+    private readonly ulong _number;
+    private readonly EngineOptions _options;
+    private readonly EngineKeys _keys;
+    private readonly bool _compressesData;
+    private readonly uint _version;
+    private readonly ByteWriter _pending = new(WriteBytes + (WriteBytes / 4));
+    private readonly BlockBuilder _data = new();
+    private readonly List<BlockBuilder> _index = [new()]; // One per level of the index, the lowest first.
+    private readonly ByteWriter _handle = new();
+    private readonly List<ulong> _hashes = [];
+    private readonly ByteWriter _pointer = new();
+    private readonly CompressionBackoff _backoff = new();
+    private readonly List<ValueUse> _uses = []; // What this table points to, without the files' lengths.
+    private readonly Dictionary<ulong, int> _useOf = []; // By value file, its index in that list.
+    private long _written;
+    private byte[]? _smallest;
+    private byte[] _largest = [];
+    private ulong _records;
+    private ulong _tombstones;
+    private ulong _blocks;
+    private ulong _keyBytes;
+    private ulong _valueBytes;
+    private ulong _newest;
+    private long _largeBytes;
+
+    // mayHaveMore must be true if the table may get deleted ranges or value pointers, which version 1 cannot hold.
+    public TableWriter(IFileSystem files, string directory, ulong number, EngineOptions options, EngineKeys keys, int level, bool mayHaveMore = false)
+    {
+        _number = number;
+        _options = options;
+        _keys = keys;
+        _compressesData = level >= options.CompressFromLevel;
+        _version = keys.WrittenAt is not null ? TableFormat.TimesVersion
+            : !_compressesData && !mayHaveMore ? TableFormat.PlainVersion : TableFormat.MarkedVersion;
+        _file = files.Open(EngineFiles.PathOf(directory, TableFormat.NameOf(number)), OpenMode.Create);
+    }
+
+    // Bytes of the blocks that are complete.
+    public long Bytes => _written + _pending.Length;
+
+    // What counts toward the size at which the table ends. Large values count a little, which bounds the work of a
+    // purge. Counting them in full would make many tiny tables.
+    public long Size => Math.Max(Bytes, _largeBytes / LargeValueFactor);
+
+    // The number of blocks that it has tried to compress.
+    public int CompressionAttempts => _backoff.Attempts;
+
+    public ReadOnlySpan<byte> LastKey => _data.Count > 0 ? _data.LastKey : _largest;
+
+    public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isTombstone)
+    {
+        _data.Add(key, value, isTombstone);
+        if (isTombstone) { _tombstones++; }
+        Added(key, value.Length);
+    }
+
+    // The value is in a value file.
+    public void Add(ReadOnlySpan<byte> key, ValuePointer pointer, ReadOnlySpan<byte> head)
+    {
+        _pointer.Clear();
+        pointer.Write(_pointer, head);
+        _data.Add(key, _pointer.Written, isTombstone: false, isSeparated: true);
+        if (!_useOf.TryGetValue(pointer.File, out int at))
+        {
+            _useOf[pointer.File] = at = _uses.Count;
+            _uses.Add(new(pointer.File, 0, 0, 0));
+        }
+
+        ref ValueUse use = ref CollectionsMarshal.AsSpan(_uses)[at];
+        use = use with { Values = use.Values + 1, Bytes = use.Bytes + pointer.StoredBytes };
+        if (pointer.IsLarge) { _largeBytes += pointer.StoredBytes; }
+        Added(key, pointer.ValueLength);
+    }
+
+    private void Added(ReadOnlySpan<byte> key, int valueBytes)
+    {
+        _smallest ??= key.ToArray();
+        _records++;
+        _keyBytes += (ulong)key.Length;
+        _valueBytes += (ulong)valueBytes;
+        if (_keys.WrittenAt is { } writtenAt) { _newest = Math.Max(_newest, writtenAt(key)); }
+
+        ulong hash = BloomFilter.Hash(EngineFiles.FilterPrefix(_keys.FilterPrefixLength, key));
+        if (_hashes.Count == 0 || _hashes[^1] != hash) { _hashes.Add(hash); }
+        if (_data.Bytes >= _options.BlockBytes) { EndDataBlock(); }
+    }
+
+    // Writes the rest and syncs the file; its name is durable only after a sync of the directory.
+    public TableInfo Finish(KeyRanges ranges, ValueFiles values)
+    {
+        // Readers rely on every table having a record. A tombstone for the first key of a deleted range is harmless.
+        if (_records == 0 && !ranges.IsEmpty) { Add(ranges[0].Lower, default, isTombstone: true); }
+        Invariant.Holds(_records > 0, $"table {_number} is empty");
+        Invariant.Holds((ranges.IsEmpty && _uses.Count == 0) || _version != TableFormat.PlainVersion, $"table {_number} was begun for records alone");
+        if (_data.Count > 0) { EndDataBlock(); }
+        for (int level = 0; level < _index.Count - 1; level++)
+        {
+            if (_index[level].Count > 0) { EndIndexBlock(level); }
+        }
+
+        BlockHandle index = WriteBlock(_index[^1].Finish());
+        var block = new ByteWriter();
+        BloomFilter.Build(_hashes, _options.BloomBitsPerKey, block);
+        BlockHandle filter = WriteBlock(block.Written);
+        block.Clear();
+        _uses.Sort(static (a, b) => a.File.CompareTo(b.File));
+        var properties = new TableProperties(_records, _tombstones, _blocks, _keyBytes, _valueBytes, _smallest!, _largest, ranges)
+        {
+            Newest = _keys.WrittenAt is null ? ulong.MaxValue : _newest,
+            Values = [.. _uses.Select(use => use with { Length = values.LengthOf(use.File) })],
+        };
+        uint version = _largeBytes > 0 ? TableFormat.HeadsVersion
+            : _uses.Count > 0 ? TableFormat.ValuesVersion
+            : ranges.IsEmpty ? _version : Math.Max(_version, TableFormat.RangesVersion);
+        properties.Write(block, version);
+        BlockHandle written = WriteBlock(block.Written);
+        new TableFooter(filter, written, index, _index.Count, version).Write(_pending, _number);
+        WritePending();
+        _file.Sync();
+        (byte[] smallest, byte[] end) = properties.Bounds();
+        return new TableInfo(_number, _written, _records, smallest, end);
+    }
+
+    public void Dispose() => _file.Dispose();
+
+    private void EndDataBlock()
+    {
+        _blocks++;
+        _largest = _data.LastKey.ToArray();
+        BlockHandle handle = WriteDataBlock(_data.Finish());
+        _data.Clear();
+        AddToIndex(0, _largest, handle);
+    }
+
+    private BlockHandle WriteDataBlock(ReadOnlySpan<byte> block)
+    {
+        if (!_compressesData || !_backoff.TakeTurn()) { return WriteBlock(block); }
+        BlockHandle handle = WriteBlock(block, compresses: true);
+        _backoff.Report(handle.Length < block.Length);
+        return handle;
+    }
+
+    private void AddToIndex(int level, ReadOnlySpan<byte> lastKey, BlockHandle handle)
+    {
+        _handle.Clear();
+        handle.Write(_handle);
+        _index[level].Add(lastKey, _handle.Written, isTombstone: false);
+
+        // An index block needs at least two entries, or the levels would never converge to a root.
+        if (_index[level].Bytes >= _options.BlockBytes && _index[level].Count >= 2) { EndIndexBlock(level); }
+    }
+
+    private void EndIndexBlock(int level)
+    {
+        if (level + 1 == _index.Count) { _index.Add(new()); }
+        byte[] lastKey = _index[level].LastKey.ToArray();
+        BlockHandle handle = WriteBlock(_index[level].Finish());
+        _index[level].Clear();
+        AddToIndex(level + 1, lastKey, handle);
+    }
+
+    // Only data blocks are compressed, because the others are small and read often.
+    private BlockHandle WriteBlock(ReadOnlySpan<byte> block, bool compresses = false)
+    {
+        BlockHandle handle = StoredBlock.Write(_pending, _number, Bytes, block, _version, compresses);
+        if (_pending.Length >= WriteBytes) { WritePending(); }
+        return handle;
+    }
+
+    private void WritePending()
+    {
+        _file.Write(_written, _pending.Written);
+        _written += _pending.Length;
+        _pending.Clear();
+    }
+}

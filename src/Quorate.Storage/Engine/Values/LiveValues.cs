@@ -1,0 +1,114 @@
+using System.Collections.Immutable;
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>The value files that a set of tables points into, and the live bytes of each. Immutable.</summary>
+internal sealed class LiveValues
+{
+    public static readonly LiveValues None = new([]);
+
+    private readonly ImmutableArray<(ValueFile File, long Live)> _files; // Sorted by number. Live is positive.
+
+    private LiveValues(ImmutableArray<(ValueFile File, long Live)> files)
+    {
+        _files = files;
+        foreach ((ValueFile file, long live) in files)
+        {
+            Bytes += file.ValuesEnd;
+            HashBytes += file.Length - file.ValuesEnd;
+            DeadBytes += DeadOf(file, live);
+        }
+    }
+
+    public IEnumerable<ValueFile> Files => _files.Select(static entry => entry.File);
+
+    // The files that have a dead value.
+    public IEnumerable<(ValueFile File, long Live)> WithGarbage =>
+        _files.Where(static entry => DeadOf(entry.File, entry.Live) > 0);
+
+    // The total size of the files, without their hashes.
+    public long Bytes { get; }
+
+    public long HashBytes { get; }
+
+    // The bytes that no table points to.
+    public long DeadBytes { get; }
+
+    // See EngineFile.Rest.
+    public bool Rest()
+    {
+        bool wereOpen = false;
+        foreach ((ValueFile file, long _) in _files) { wereOpen |= file.Rest(); }
+        return wereOpen;
+    }
+
+    // Returns the sorted numbers of the files to empty, and their dead bytes. It returns none unless 1/part of all
+    // bytes is dead. It takes the sparsest file whatever its size, and others while at most maxLive bytes have to be
+    // copied.
+    public (ImmutableArray<ulong> Files, long Dead) Sparsest(
+        int part, long minDead, long maxLive, ImmutableSortedSet<ulong> excluded)
+    {
+        if (DeadBytes < Math.Max(minDead, Bytes / part)) { return ([], 0); }
+        var files = new List<ulong>();
+        long dead = 0;
+        var sorted = _files.OrderByDescending(static one => 1000 * DeadOf(one.File, one.Live) / one.File.ValuesEnd);
+        foreach ((ValueFile file, long live) in sorted)
+        {
+            if (excluded.Contains(file.Number)) { continue; }
+            maxLive -= live;
+            bool isSparse = DeadOf(file, live) >= file.ValuesEnd / part;
+            if (files.Count > 0 ? maxLive < 0 || !isSparse : !excluded.IsEmpty && !isSparse) { break; }
+            files.Add(file.Number);
+            dead += DeadOf(file, live);
+        }
+
+        return ([.. files.Order()], dead);
+    }
+
+    // Returns the files that a successor of this set no longer has.
+    public IEnumerable<ValueFile> GoneFrom(LiveValues next)
+    {
+        int at = 0;
+        foreach ((ValueFile file, long _) in _files)
+        {
+            while (at < next._files.Length && next._files[at].File.Number < file.Number) { at++; }
+            if (at == next._files.Length || next._files[at].File.Number != file.Number) { yield return file; }
+        }
+    }
+
+    // Returns the state after tables were removed and added.
+    public LiveValues With(IEnumerable<TableFile> removed, IEnumerable<TableFile> added)
+    {
+        var changes = new SortedDictionary<ulong, (ValueFile File, long Live)>();
+        foreach (TableFile table in removed) { Count(table, -1); }
+        foreach (TableFile table in added) { Count(table, 1); }
+        if (changes.Count == 0) { return this; }
+
+        // There may be thousands of files, and most are unchanged.
+        ImmutableArray<(ValueFile, long)>.Builder files = ImmutableArray.CreateBuilder<(ValueFile, long)>(_files.Length + changes.Count);
+        int at = 0;
+        foreach ((ulong number, (ValueFile file, long change)) in changes)
+        {
+            while (at < _files.Length && _files[at].File.Number < number) { files.Add(_files[at++]); }
+            long live = change;
+            if (at < _files.Length && _files[at].File.Number == number) { live += _files[at++].Live; }
+            Invariant.Holds(live >= 0, $"value file {number} has {live} live bytes");
+            if (live > 0) { files.Add((file, live)); }
+        }
+
+        files.AddRange(_files.AsSpan()[at..]);
+        return new(files.ToImmutable());
+
+        void Count(TableFile table, int sign)
+        {
+            for (int i = 0; i < table.Values.Length; i++)
+            {
+                ValueFile file = table.Values[i];
+                changes[file.Number] = (file, changes.GetValueOrDefault(file.Number).Live + (sign * table.Properties.Values[i].Bytes));
+            }
+        }
+    }
+
+    private static long DeadOf(ValueFile file, long live) => file.ValuesEnd - ValueFormat.HeaderBytes - live;
+}

@@ -1,0 +1,254 @@
+using System.Buffers.Binary;
+using K4os.Compression.LZ4;
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>An open value file, which any thread may read. Each table that points into it holds a reference.</summary>
+internal sealed class ValueFile : EngineFile
+{
+    private const int CacheOverheadBytes = 128; // The objects and the slot of a cached value.
+
+    private BlockCache? _cache;
+    private ulong _cacheFile;
+
+    private ValueFile(IFileSystem files, IFile file, ulong number, long length)
+        : base(files, file)
+    {
+        Number = number;
+        Length = length;
+    }
+
+    public ulong Number { get; }
+
+    public override long Length { get; }
+
+    // Its length without the hashes.
+    public long ValuesEnd { get; private init; }
+
+    public override string Name => ValueFormat.NameOf(Number);
+
+    public override ulong Order => (2 * Number) + 1; // After the table with the same number.
+
+    public static ValueFile Open(IFileSystem files, string directory, ulong number, long length)
+    {
+        string path = EngineFiles.PathOf(directory, ValueFormat.NameOf(number));
+        IFile file = EngineFiles.OpenExisting(files, path, OpenMode.Read);
+        try
+        {
+            if (file.Length != length) { throw new CorruptFileException(path, file.Length, $"it has {file.Length} bytes, a table says {length}"); }
+            long end = (CheckHeader(file, number) ? ValueHashes.ReadStart(file, number) : length)
+                ?? throw new CorruptFileException(path, length, "the trailer is damaged");
+            return new(files, file, number, length) { ValuesEnd = end };
+        }
+        catch
+        {
+            file.Dispose();
+            throw;
+        }
+    }
+
+    // The first table that points into the file calls this, before any reader knows the file.
+    public void UseCache(BlockCache cache, bool hasReserve)
+    {
+        if (_cache is null) { (_cache, _cacheFile) = (cache, cache.NewFile(hasReserve)); }
+    }
+
+    public override void DropCachedBlocks() => _cache?.DropFile(_cacheFile);
+
+    // This and the next two return a block for the caller, with the uncompressed value after ValueFormat.PrefixBytes.
+    public Block? FindCached(ValuePointer pointer) => pointer.IsLarge ? _cache!.Find(_cacheFile, pointer.Offset) : null;
+
+    // Bulk values bypass the cache, because a reader of history would evict everything else.
+    public Block Load(ValuePointer pointer)
+    {
+        Block block = Read(pointer, _cache!.PoolFor(_cacheFile, pointer.Offset));
+        if (!pointer.IsCompressed) { return pointer.IsLarge ? Keep(pointer, block) : block; }
+        try { return Cache(pointer, block.Span[ValueFormat.PrefixBytes..]); }
+        finally { block.Release(); }
+    }
+
+    // Takes the verified bytes of a large value.
+    public Block Cache(ValuePointer pointer, ReadOnlySpan<byte> stored) => Keep(pointer, Decompress(pointer, stored));
+
+    // The same, but the cache does not get the value.
+    public Block Decompress(ValuePointer pointer, ReadOnlySpan<byte> stored)
+    {
+        Block block = _cache!.PoolFor(_cacheFile, pointer.Offset).Rent(ValueFormat.PrefixBytes + pointer.LargeLength);
+        Span<byte> value = block.Span[ValueFormat.PrefixBytes..];
+        if (!pointer.IsCompressed) { stored.CopyTo(value); }
+        else if (LZ4Codec.Decode(stored, value) != value.Length)
+        {
+            block.Release();
+            throw new CorruptFileException(Path, pointer.Offset, "the value cannot be decompressed");
+        }
+
+        return block;
+    }
+
+    // Starts the disk read of a value that a reader will ask for.
+    public void Prefetch(ValuePointer pointer)
+    {
+        if (!_cache!.Contains(_cacheFile, pointer.Offset)) { File.Prefetch(pointer.Offset, pointer.StoredBytes); }
+    }
+
+    // Returns a verified value as it is stored, with its prefix. The caller owns the block.
+    public Block Read(ValuePointer pointer, BlockPool? pool = null)
+    {
+        try { return ReadOnce(pointer, pool); }
+        catch (CorruptFileException)
+        {
+            // A bit may have flipped in transit or in the page cache.
+            File.ForgetCached(pointer.Offset, pointer.StoredBytes);
+            return ReadOnce(pointer, pool);
+        }
+        catch (DiskException refusal) when (refusal.Fault == DiskFault.Failed && IsLost(pointer.Offset, pointer.StoredBytes))
+        {
+            throw new CorruptFileException(Path, pointer.Offset, $"the value cannot be read ({refusal.Message})");
+        }
+    }
+
+    // Reads raw bytes without verifying them.
+    public int ReadPart(long offset, Span<byte> bytes) => File.Read(offset, bytes);
+
+    // The position is the offset of a value.
+    public override byte[]? Check(byte[] from, long limit, ref long bytes)
+    {
+        if (from.Length == 0)
+        {
+            if (File.Length != Length) { throw new CorruptFileException(Path, File.Length, $"it has {File.Length} bytes, a table says {Length}"); }
+            _ = CheckHeader(File, Number);
+        }
+
+        var scan = new ValueScan(File, Number, Length, from.Length == 0 ? ValueFormat.HeaderBytes : BinaryPrimitives.ReadInt64LittleEndian(from));
+        while (!scan.IsAtEnd)
+        {
+            if (bytes >= limit)
+            {
+                byte[] next = new byte[sizeof(long)];
+                BinaryPrimitives.WriteInt64LittleEndian(next, scan.Offset);
+                return next;
+            }
+
+            long offset = scan.Offset;
+            string? defect;
+            try
+            {
+                defect = scan.Next();
+            }
+            catch (DiskException refusal) when (refusal.Fault == DiskFault.Failed && IsLost(offset, scan.Wanted))
+            {
+                defect = $"cannot be read ({refusal.Message})";
+            }
+
+            if (defect is not null) { throw new CorruptFileException(Path, offset, $"the value {defect}"); }
+            bytes += scan.Offset - offset;
+        }
+
+        return null;
+    }
+
+    // Returns true if the file has hashes.
+    private static bool CheckHeader(IFile file, ulong number)
+    {
+        Span<byte> header = stackalloc byte[ValueFormat.HeaderBytes];
+        if (HeaderDefect(file, number, header) is { } defect)
+        {
+            file.ForgetCached(0, ValueFormat.HeaderBytes);
+            if (HeaderDefect(file, number, header) is not null)
+            {
+                throw new CorruptFileException(file.Path, 0, defect);
+            }
+        }
+
+        return ValueFormat.HasHashes(header);
+    }
+
+    private static string? HeaderDefect(IFile file, ulong number, Span<byte> header) =>
+        ValueFormat.CheckHeader(header[..EngineFiles.Read(file, 0, header, "the header")], number);
+
+    // A value enters the cache as a scanned block does, because a block of pointers serves many more keys.
+    private Block Keep(ValuePointer pointer, Block block)
+    {
+        _cache!.Add(_cacheFile, pointer.Offset, block, isScanned: true, CacheOverheadBytes);
+        return block;
+    }
+
+    private Block ReadOnce(ValuePointer pointer, BlockPool? pool)
+    {
+        int bytes = pointer.StoredBytes;
+        Block block = pool?.Rent(bytes) ?? new Block(bytes);
+        try
+        {
+            string? defect = File.Read(pointer.Offset, block.Span) == bytes ? ValueFormat.CheckValue(block.Span, Number, pointer.Offset) : "is cut short";
+            return defect is null ? block : throw new CorruptFileException(Path, pointer.Offset, $"the value {defect}");
+        }
+        catch
+        {
+            block.Release();
+            throw;
+        }
+    }
+}
+
+/// <summary>Reads and verifies the values of a file in order, whether or not they are live.</summary>
+internal sealed class ValueScan(IFile file, ulong number, long length, long offset)
+{
+    private const int PartBytes = 256 * 1024; // The size of one read.
+
+    private byte[] _bytes = [];
+    private long _from;
+    private int _count;
+
+    // The offset of the next value.
+    public long Offset { get; private set; } = offset;
+
+    // The length of the last read from the file.
+    public int Wanted { get; private set; }
+
+    public bool IsAtEnd => Offset >= length;
+
+    // Advances past one value and returns its defect, or null. An impossible length ends the scan, because the next
+    // value cannot be located.
+    public string? Next()
+    {
+        string? defect = Look(out int bytes);
+        if (defect is not null)
+        {
+            file.ForgetCached(Offset, Math.Max(bytes, ValueFormat.PrefixBytes));
+            _count = 0;
+            defect = Look(out bytes);
+        }
+
+        Offset = bytes == 0 ? length : Offset + bytes;
+        return defect;
+    }
+
+    // Sets bytes to the value's stored size according to its prefix, or to 0 if that is impossible.
+    private string? Look(out int bytes)
+    {
+        bytes = 0;
+        ReadOnlySpan<byte> head = Load(ValueFormat.PrefixBytes);
+        if (head.IsEmpty) { return "is cut short"; }
+        uint stated = BinaryPrimitives.ReadUInt32LittleEndian(head);
+        if (stated > length - Offset - ValueFormat.PrefixBytes || stated > int.MaxValue - ValueFormat.PrefixBytes) { return $"says it has {stated} bytes"; }
+        bytes = ValueFormat.PrefixBytes + (int)stated;
+        return ValueFormat.CheckValue(Load(bytes), number, Offset);
+    }
+
+    // Returns the bytes at Offset, or none if the file is too short.
+    private ReadOnlySpan<byte> Load(int bytes)
+    {
+        if (Offset < _from || Offset + bytes > _from + _count)
+        {
+            int limit = (int)Math.Min(Math.Max(bytes, PartBytes), length - Offset);
+            Wanted = limit;
+            if (_bytes.Length < limit) { _bytes = ByteArrays.Allocate(limit); }
+            _count = file.Read(Offset, _bytes.AsSpan(0, limit));
+            _from = Offset;
+            if (_count < bytes) { return default; }
+        }
+
+        return _bytes.AsSpan((int)(Offset - _from), bytes);
+    }
+}

@@ -1,0 +1,157 @@
+using System.Buffers.Binary;
+using Quorate.Core;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>A pointer from a table to a separated value.</summary>
+/// <param name="File">Number of the value file.</param>
+/// <param name="Offset">The offset of the value's prefix (length and checksum).</param>
+/// <param name="Length">Bytes of the value as it is stored; 0 if there is none.</param>
+/// <param name="LargeLength">The uncompressed length of a large value; 0 for a bulk value.</param>
+internal readonly record struct ValuePointer(ulong File, long Offset, int Length, int LargeLength = 0)
+{
+    public bool IsNone => Length == 0;
+
+    // A large value has a head in the table, may be compressed, and is cached. A bulk value has none of that.
+    public bool IsLarge => LargeLength > 0;
+
+    public bool IsCompressed => LargeLength > Length;
+
+    public int ValueLength => IsLarge ? LargeLength : Length;
+
+    // Bytes in the file, with the length and the checksum.
+    public int StoredBytes => checked(ValueFormat.PrefixBytes + Length);
+
+    public void Write(ByteWriter writer, ReadOnlySpan<byte> head)
+    {
+        writer.VarUInt(File);
+        writer.VarUInt((ulong)Offset);
+        writer.VarUInt((ulong)Length);
+        if (!IsLarge) { return; }
+        writer.VarUInt((ulong)(LargeLength - Length));
+        writer.Raw(head);
+    }
+
+    public static bool TryRead(ReadOnlySpan<byte> bytes, out ValuePointer pointer, out ReadOnlySpan<byte> head)
+    {
+        var reader = new ByteReader(bytes);
+        ulong file = reader.VarUInt();
+        ulong offset = reader.VarUInt();
+        int length = reader.Count(BlockBuilder.SeparatedFlag - 1);
+        int large = reader.AtEnd ? 0 : length + reader.Count(BlockBuilder.SeparatedFlag - 1);
+        head = reader.Raw(reader.Remaining);
+        bool isValid = !reader.Failed && length > 0 && offset <= long.MaxValue / 2
+            && head.Length <= large && large <= StoredBlock.MaxRatio * length;
+        pointer = isValid ? new(file, (long)offset, length, large) : default;
+        return isValid;
+    }
+}
+
+/// <summary>A table's use of one value file.</summary>
+/// <param name="File">The file's number.</param>
+/// <param name="Length">The file's size.</param>
+/// <param name="Values">How many of its values the table points to.</param>
+/// <param name="Bytes">The stored size of those values, including their prefixes.</param>
+internal readonly record struct ValueUse(ulong File, long Length, long Values, long Bytes)
+{
+    public void Write(ByteWriter writer)
+    {
+        writer.VarUInt(File);
+        writer.VarUInt((ulong)Length);
+        writer.VarUInt((ulong)Values);
+        writer.VarUInt((ulong)Bytes);
+    }
+
+    // Returns null unless the entries are consistent and sorted by file number.
+    public static ValueUse[]? TryRead(ref ByteReader reader)
+    {
+        var uses = new ValueUse[reader.Count(reader.Remaining / 4)];
+        for (int i = 0; i < uses.Length; i++)
+        {
+            (ulong file, ulong length, ulong values, ulong bytes) = (reader.VarUInt(), reader.VarUInt(), reader.VarUInt(), reader.VarUInt());
+            bool isSound = length <= long.MaxValue && bytes <= length && values <= bytes && (i == 0 || file > uses[i - 1].File);
+            if (!isSound) { return null; }
+            uses[i] = new(file, (long)length, (long)values, (long)bytes);
+        }
+
+        return uses;
+    }
+}
+
+/// <summary>The format of a value file: a header, then the values in key order.</summary>
+/// <remarks>
+/// Header: magic u64 | version u32 | number u64 | crc u32.
+/// Value: length u32 | crc32c u32 of (number u64, offset u64, length u32, bytes) | bytes.
+/// Each value has its length, so a file can be read without the tables that point into it.
+/// </remarks>
+internal static class ValueFormat
+{
+    public const ulong Magic = 0x314C41564D4C5251; // "QRLMVAL1"
+    public const uint Version = 1;
+    public const uint HashesVersion = 2; // The hashes of the values follow them.
+    public const int HeaderBytes = 24;
+    public const int PrefixBytes = 8; // The length and the checksum before each value.
+    public const string Extension = ".val";
+
+    public static string NameOf(ulong number) => $"{number:x16}{Extension}";
+
+    public static bool IsName(string name) => TableFormat.IsNumber(name, Extension);
+
+    public static void WriteHeader(ByteWriter writer, ulong number, bool hasHashes)
+    {
+        int start = writer.Length;
+        writer.U64(Magic);
+        writer.U32(hasHashes ? HashesVersion : Version);
+        writer.U64(number);
+        writer.U32(Crc32C.Compute(writer.Written[start..]));
+    }
+
+    public static bool HasHashes(ReadOnlySpan<byte> header) =>
+        BinaryPrimitives.ReadUInt32LittleEndian(header[8..]) == HashesVersion;
+
+    // Returns a description of the header's defect, or null if it is valid.
+    public static string? CheckHeader(ReadOnlySpan<byte> header, ulong number)
+    {
+        if (header.Length < HeaderBytes) { return "the header is cut short"; }
+        if (BinaryPrimitives.ReadUInt64LittleEndian(header) != Magic) { return "the file is not a value file"; }
+        if (BinaryPrimitives.ReadUInt32LittleEndian(header[20..]) != Crc32C.Compute(header[..20]))
+        {
+            return "the header's checksum does not match";
+        }
+
+        uint version = BinaryPrimitives.ReadUInt32LittleEndian(header[8..]);
+        if (version is not (Version or HashesVersion))
+        {
+            return $"format version {version} is not known, only {Version} to {HashesVersion}";
+        }
+
+        ulong named = BinaryPrimitives.ReadUInt64LittleEndian(header[12..]);
+        return named == number ? null : $"this is file {named:x16}, expected {number:x16}";
+    }
+
+    public static void WritePrefix(ByteWriter writer, ulong number, long offset, ReadOnlySpan<byte> value)
+    {
+        writer.U32((uint)value.Length);
+        writer.U32(Checksum(number, offset, value));
+    }
+
+    // Returns the defect of a stored value, worded to follow "the value", or null if it is valid.
+    public static string? CheckValue(ReadOnlySpan<byte> stored, ulong number, long offset)
+    {
+        if (stored.Length < PrefixBytes) { return "is cut short"; }
+        uint length = BinaryPrimitives.ReadUInt32LittleEndian(stored);
+        if (length != (uint)(stored.Length - PrefixBytes)) { return $"says it has {length} bytes, not {stored.Length - PrefixBytes}"; }
+        uint expected = BinaryPrimitives.ReadUInt32LittleEndian(stored[4..]);
+        return expected == Checksum(number, offset, stored[PrefixBytes..]) ? null : "has a wrong checksum";
+    }
+
+    // The checksum covers the value's location, which detects misdirected reads and writes.
+    private static uint Checksum(ulong number, long offset, ReadOnlySpan<byte> value)
+    {
+        Span<byte> location = stackalloc byte[20];
+        BinaryPrimitives.WriteUInt64LittleEndian(location, number);
+        BinaryPrimitives.WriteInt64LittleEndian(location[8..], offset);
+        BinaryPrimitives.WriteInt32LittleEndian(location[16..], value.Length);
+        return Crc32C.Append(Crc32C.Compute(location), value);
+    }
+}
