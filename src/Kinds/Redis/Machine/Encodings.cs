@@ -10,7 +10,7 @@ internal static class Encodings
     public static ReadOnlySpan<byte> Of(Dataset data, Entry entry) => entry.Head.Type switch
     {
         KeyType.String when Numbers.TryInteger(entry.Body, out _) => "int"u8,
-        KeyType.String => entry.AsString().Length <= MostEmbedded ? "embstr"u8 : "raw"u8,
+        KeyType.String => entry.StringLength <= MostEmbedded ? "embstr"u8 : "raw"u8,
         KeyType.List => entry.Head.HasGrown ? "quicklist"u8 : "listpack"u8,
         KeyType.Set when entry.Head.Count <= MostIntegers && HasIntegersOnly(data, entry) => "intset"u8,
         KeyType.Set or KeyType.Hash => entry.Head.HasGrown ? "hashtable"u8 : "listpack"u8,

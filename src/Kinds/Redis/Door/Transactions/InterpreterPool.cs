@@ -2,12 +2,13 @@ using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
 
-/// <summary>Keeps a few Lua interpreters for drafts, so that their scripts stay compiled. Thread-safe.</summary>
+/// <summary>Keeps Lua interpreters for drafts. They share their compiled scripts. Thread-safe.</summary>
 internal sealed class InterpreterPool
 {
-    private const int MaxKept = 4;
+    private const int MaxKept = 16;
 
     private readonly Stack<DraftScripts> _idle = [];
+    private readonly CompiledScripts _compiled = new();
 
     private readonly ConcurrentExclusiveSchedulerPair _readers =
         new(TaskScheduler.Default, maxConcurrencyLevel: Math.Max(1, Environment.ProcessorCount / 4));
@@ -20,7 +21,7 @@ internal sealed class InterpreterPool
     /// <summary>Returns an interpreter that no other draft uses.</summary>
     public DraftScripts Rent()
     {
-        lock (_idle) { return _idle.TryPop(out DraftScripts? scripts) ? scripts : new(); }
+        lock (_idle) { return _idle.TryPop(out DraftScripts? scripts) ? scripts : new(_compiled); }
     }
 
     /// <summary>Takes it back.</summary>

@@ -5,7 +5,7 @@ using System.Text;
 namespace Quorate.Redis.Machine;
 
 /// <summary>FUNCTION and FCALL: libraries of Lua that stay.</summary>
-/// <remarks>A library's code runs anew with each call, so that its variables begin alike on every member; what is to last belongs in keys.</remarks>
+/// <remarks>Each call finds a library's variables as its code has left them, alike on every member.</remarks>
 internal static class FunctionCommands
 {
     public static readonly ImmutableArray<CommandSpec> Table =
@@ -37,20 +37,28 @@ internal static class FunctionCommands
     private static void Run(Call call, bool isReadOnly)
     {
         string name = Encoding.Latin1.GetString(call[1]);
-        if (FunctionBook.LibraryOf(call.Data, name) is not { } library)
+        if (FunctionBook.LibraryOf(call.Data, name, out string? hash) is not { } library)
         {
             call.Refuse("ERR Function not found");
             return;
         }
 
-        byte[] code = FunctionBook.Find(call.Data, library)!;
         if (!ScriptCommands.TryKeys(call, out Range keys, "ERR Bad number of keys provided")) { return; }
-        List<LibraryFunction> named = FunctionsOf(call, code).FindAll(
-            function => function.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
-        bool writes = named.Exists(static function => (function.Flags & ScriptFlags.NoWrites) == 0);
-        if (!call.IsLegacy && named.Count > 0) { name = named[^1].Name; }
+        ScriptHost host = call.Runner.Scripts;
+        byte[]? code = null;
+        hash ??= ScriptBook.HashOf(Code());
+        LoadedLibrary? loaded = host.FindLibrary(hash, call.Data) ?? host.Load(Code(), call.Data, out _);
+        (LibraryFunction Function, Lua.LuaValue)[] named = loaded?.Named(name) ?? [];
+        bool writes = Array.Exists(named, static one => (one.Function.Flags & ScriptFlags.NoWrites) == 0);
+        if (!call.IsLegacy && named.Length > 0) { name = named[^1].Function.Name; }
         if (isReadOnly && writes) { call.Refuse(ScriptCommands.WritesInReadOnly); }
-        else { call.Runner.Scripts.RunFunction(call, code, name, isReadOnly, keys); }
+        else if (loaded is { Values: not null } && call.Data.Level >= Core.FeatureLevel.SixthRelease)
+        {
+            host.RunFunction(call, loaded, name, isReadOnly, keys);
+        }
+        else { host.RunWithLibrary(call, hash, Code(), name, isReadOnly, keys); }
+
+        byte[] Code() => code ??= FunctionBook.Find(call.Data, library)!;
     }
 
     private static void Load(Call call)
@@ -137,13 +145,13 @@ internal static class FunctionCommands
     {
         library = null;
         if (!LibraryHeader.TryRead(code.Span, call.IsLegacy, out string name, out string error) ||
-            !call.Runner.Scripts.TryDescribe(code, call.Data, out List<LibraryFunction> functions, out error))
+            call.Runner.Scripts.Load(code, call.Data, out error) is not { } loaded)
         {
             call.Reply.Error(Encoding.Latin1.GetBytes(error));
             return false;
         }
 
-        library = new Library(name, code, functions);
+        library = new Library(name, code, loaded.Functions);
         return true;
     }
 
@@ -155,7 +163,7 @@ internal static class FunctionCommands
             if (!replaces && FunctionBook.Find(call.Data, library.Name) is not null) { return AlreadyExists(library.Name); }
             foreach (LibraryFunction function in library.Functions)
             {
-                if (FunctionBook.LibraryOf(call.Data, function.Name) is { } other && libraries.TrueForAll(added => added.Name != other)) { return $"ERR Function {function.Name} already exists"; }
+                if (FunctionBook.LibraryOf(call.Data, function.Name, out _) is { } other && libraries.TrueForAll(added => added.Name != other)) { return $"ERR Function {function.Name} already exists"; }
             }
         }
 
@@ -279,7 +287,7 @@ internal static class FunctionCommands
 
     // A library that a legacy entry has loaded may fail under today's rules. FCALL then reports its error.
     private static List<LibraryFunction> FunctionsOf(Call call, byte[] code) =>
-        call.Runner.Scripts.TryDescribe(code, call.Data, out List<LibraryFunction> functions, out _) ? functions : [];
+        call.Runner.Scripts.Load(code, call.Data, out _)?.Functions ?? [];
 
     private sealed record Library(string Name, ReadOnlyMemory<byte> Code, List<LibraryFunction> Functions);
 }

@@ -75,11 +75,11 @@ internal static class HyperLogLogCommands
                 return;
             }
 
-            if (entry.Head.Rows == 0 && !HyperLogLog.IsSparse(entry.Body))
+            if (!entry.Head.IsChunked && !HyperLogLog.IsSparse(entry.AsString().Body))
             {
                 // Members of all releases must count the same cost, which includes a second lookup.
                 call.Data.Begin();
-                call.Reply.Integer(call.Data.Estimates.Of(call.Open(1).Body));
+                call.Reply.Integer(call.Data.Estimates.Of(call.Open(1).AsString().Body));
                 return;
             }
         }

@@ -301,7 +301,7 @@ internal static class KeyCommands
         {
             to.Head = from.Head;
             if (from.Head.Rows != 0) { to.Head.Rows = CopyRows(data, from.Head.Rows, to.Slot); }
-            data.Save(to, from.Body);
+            data.Save(to, from.Body, maxInlineBytes: int.MaxValue);
             return;
         }
 

@@ -30,6 +30,7 @@ internal static class MemoryUsage
     {
         long bytes = RecordBytes + entry.Key.Length + entry.Body.Length;
         if (entry.Head.Rows == 0) { return bytes; }
+        if (entry.Head.IsDetached) { return bytes + entry.Head.Count; }
         var from = new ByteWriter();
         var to = new ByteWriter();
         StoreRows.Elements(from, entry.Head.Rows, 0);

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text;
-using Quorate.Redis.Machine.Lua;
 
 namespace Quorate.Redis.Machine;
 
@@ -44,13 +43,11 @@ internal static class ScriptCommands
     {
         if (!TryKeys(call, out Range keys)) { return; }
         string hash = ScriptBook.HashOf(call[1]);
-        if (Compile(call, hash, call.Words.Memory(1), out LuaChunk? chunk, out ScriptFlags flags))
-        {
-            // Storing a script would change what another prepared part finds under its hash.
-            if (!call.Runner.IsAcrossSlots && !call.Runner.IsOverQuota) { ScriptBook.Keep(call.Data, hash, call[1]); }
-            if (isReadOnly && !MayRunReadOnly(call, call[1], flags)) { return; }
-            call.Runner.Scripts.Run(call, chunk!, hash, isReadOnly || (flags & ScriptFlags.NoWrites) != 0, keys);
-        }
+        if (Compile(call, hash, call.Words.Memory(1)) is not { } script || !HasRoom(call, script)) { return; }
+
+        // Storing a script would change what another prepared part finds under its hash.
+        if (!call.Runner.IsAcrossSlots && !call.Runner.IsOverQuota) { ScriptBook.Keep(call.Data, hash, call[1]); }
+        Run(call, script, hash, isReadOnly, keys);
     }
 
     private static void EvaluateKnown(Call call, bool isReadOnly)
@@ -58,42 +55,46 @@ internal static class ScriptCommands
         Range keys = default;
         if ((call.IsLegacy || call[1].Length == 40) && !TryKeys(call, out keys)) { return; }
         string hash = Encoding.Latin1.GetString(call[1]).ToLowerInvariant();
-        if (hash.Length != 40 || ScriptBook.Find(call.Data, hash) is not { } script)
+        if (hash.Length != 40 || !ScriptBook.Has(call.Data, hash, out ulong lastUse))
         {
             call.Runner.SeekScriptInFirstShard();
             call.Refuse("NOSCRIPT No matching script. Please use EVAL.");
             return;
         }
 
-        if (!Compile(call, hash, script, out LuaChunk? chunk, out ScriptFlags flags)) { return; }
-        ScriptBook.Use(call.Data, hash);
-        if (isReadOnly && !MayRunReadOnly(call, script, flags)) { return; }
-        call.Runner.Scripts.Run(call, chunk!, hash, isReadOnly || (flags & ScriptFlags.NoWrites) != 0, keys);
+        CompiledScript? script = call.Runner.Scripts.Compiled.Find(hash);
+        if (script is not null) { ScriptHost.CheckSize(call.Data, script.Length); }
+        script ??= Compile(call, hash, ScriptBook.Find(call.Data, hash)!);
+        if (script is null || !HasRoom(call, script)) { return; }
+        ScriptBook.Use(call.Data, hash, lastUse);
+        Run(call, script, hash, isReadOnly, keys);
     }
 
     // A script with a shebang line may write unless that line says otherwise.
-    private static bool MayRunReadOnly(Call call, ReadOnlySpan<byte> script, ScriptFlags flags) =>
-        call.IsLegacy || !script.StartsWith("#!"u8) || (flags & ScriptFlags.NoWrites) != 0 ||
-        call.Refuse(WritesInReadOnly);
-
-    private static bool Compile(Call call, string hash, ReadOnlyMemory<byte> script, out LuaChunk? chunk, out ScriptFlags flags)
+    private static void Run(Call call, CompiledScript script, string hash, bool isReadOnly, Range keys)
     {
-        ScriptHost.CheckSize(call.Data, script.Length);
-        if (!call.Runner.Scripts.TryCompile(hash, script, out chunk, out flags, out string error))
-        {
-            call.Reply.Error(Encoding.Latin1.GetBytes(error));
-            return false;
-        }
-
-        // One that says what it does is refused as a whole; of others the command that writes is.
-        bool needsRoom = script.Span.StartsWith("#!"u8) && (flags & (ScriptFlags.AllowOom | ScriptFlags.NoWrites)) == 0;
-        return !needsRoom || call.Runner.HasRoom() || call.Refuse(Errors.OutOfMemory);
+        bool neverWrites = (script.Flags & ScriptFlags.NoWrites) != 0;
+        if (isReadOnly && !call.IsLegacy && script.HasHeader && !neverWrites) { call.Refuse(WritesInReadOnly); }
+        else { call.Runner.Scripts.Run(call, script.Chunk, hash, isReadOnly || neverWrites, keys); }
     }
+
+    private static CompiledScript? Compile(Call call, string hash, ReadOnlyMemory<byte> source)
+    {
+        ScriptHost.CheckSize(call.Data, source.Length);
+        CompiledScript? script = call.Runner.Scripts.Compile(hash, source, out string error);
+        if (script is null) { call.Reply.Error(Encoding.Latin1.GetBytes(error)); }
+        return script;
+    }
+
+    // One that says what it does is refused as a whole; of others the command that writes is.
+    private static bool HasRoom(Call call, CompiledScript script) =>
+        !script.HasHeader || (script.Flags & (ScriptFlags.AllowOom | ScriptFlags.NoWrites)) != 0
+        || call.Runner.HasRoom() || call.Refuse(Errors.OutOfMemory);
 
     private static void Load(Call call)
     {
         string hash = ScriptBook.HashOf(call[2]);
-        if (!Compile(call, hash, call.Words.Memory(2), out _, out _)) { return; }
+        if (Compile(call, hash, call.Words.Memory(2)) is not { } script || !HasRoom(call, script)) { return; }
         ScriptBook.Keep(call.Data, hash, call[2]);
         call.Reply.Bulk(hash);
     }
@@ -103,7 +104,8 @@ internal static class ScriptCommands
         call.Reply.Array(call.Count - 2);
         for (int i = 2; i < call.Count; i++)
         {
-            call.Reply.Integer(call[i].Length == 40 && ScriptBook.Find(call.Data, Encoding.Latin1.GetString(call[i]).ToLowerInvariant()) is not null);
+            call.Reply.Integer(call[i].Length == 40
+                && ScriptBook.Has(call.Data, Encoding.Latin1.GetString(call[i]).ToLowerInvariant(), out _));
         }
     }
 

@@ -18,6 +18,8 @@ internal struct StreamTrimOptions
         options = default;
         bool isAdd = call.Spec.Name == "xadd";
         long limit = -1;
+        bool namesOptions = call.Data.Level >= Core.FeatureLevel.SixthRelease;
+        bool keepsReferences = false;
         int i = 2;
         for (; i < call.Count; i++)
         {
@@ -38,6 +40,11 @@ internal struct StreamTrimOptions
                 if (!call.TryInteger(++i, out limit)) { return false; }
                 if (limit < 0) { return call.Refuse("ERR The LIMIT argument must be >= 0."); }
             }
+            else if (namesOptions && !keepsReferences && call.Is(i, "KEEPREF"u8)) { keepsReferences = true; }
+            else if (namesOptions && UnsupportedAt(call, i, isAdd) is { } unsupported)
+            {
+                return call.Refuse($"ERR the option {unsupported}");
+            }
             else if (!isAdd) { return call.Refuse(Errors.Syntax); }
             else if (call.Is(i, "NOMKSTREAM"u8)) { options.OnlyOld = true; }
             else if (call[i].EndsWith("-*"u8) && StreamId.TryNumber(call[i][..^2], out _)) { break; }
@@ -56,6 +63,13 @@ internal struct StreamTrimOptions
         options.Trim = found with { Limit = Math.Max(0, limit) };
         return true;
     }
+
+    private static string? UnsupportedAt(Call call, int index, bool isAdd) =>
+        call.Is(index, "DELREF"u8) ? "DELREF is not supported here: delete the entries with XDELEX DELREF"
+        : call.Is(index, "ACKED"u8) ? "ACKED is not supported here: delete the entries with XDELEX ACKED or XACKDEL"
+        : isAdd && call.Is(index, "IDMP"u8) ? "IDMP is not supported: give each entry an explicit ID"
+        : isAdd && call.Is(index, "IDMPAUTO"u8) ? "IDMPAUTO is not supported: give each entry an explicit ID"
+        : null;
 
     private static bool TryReadTrim(Call call, int index, bool isLeast, out StreamTrim trim)
     {

@@ -254,7 +254,7 @@ internal static class StringCommands
 
     private static void Length(Call call)
     {
-        if (call.TryOpen(1, KeyType.String, out Entry entry)) { call.Reply.Integer(entry.AsString().Length); }
+        if (call.TryOpen(1, KeyType.String, out Entry entry)) { call.Reply.Integer(entry.StringLength); }
     }
 
     private static void GetRange(Call call)
@@ -313,7 +313,7 @@ internal static class StringCommands
     {
         if (!call.TryOpen(1, KeyType.String, out Entry entry)) { return; }
         long value = 0;
-        if (entry.IsThere && !Numbers.TryInteger(entry.Body, out value)) // A chunked string is too long for a number.
+        if (entry.IsThere && !Numbers.TryInteger(entry.Body, out value)) // A string with rows is too long.
         {
             call.Refuse(Errors.NotAnInteger);
             return;
@@ -336,7 +336,7 @@ internal static class StringCommands
     private static void IncrementByFloat(Call call)
     {
         if (!call.TryOpen(1, KeyType.String, out Entry entry)) { return; }
-        ReadOnlySpan<byte> value = entry.IsThere ? entry.Body : "0"u8;
+        ReadOnlySpan<byte> value = entry.IsThere ? entry.AsString().Body : "0"u8;
         if (!FloatIncrement.IsNumber(call, value) || !FloatIncrement.IsNumber(call, call[2]))
         {
             call.Refuse(Errors.NotAFloat);

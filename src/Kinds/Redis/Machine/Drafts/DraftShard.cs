@@ -117,11 +117,12 @@ internal sealed class DraftShard(ShardSource source)
 internal sealed class RowsMissingException : Exception;
 
 /// <summary>The Lua interpreter of drafts, with its compiled scripts. One draft at a time may use it.</summary>
-public sealed class DraftScripts
+/// <param name="compiled">The scripts that it shares with other interpreters; null if it shares none.</param>
+public sealed class DraftScripts(CompiledScripts? compiled = null)
 {
     private ScriptHost? _host;
 
-    internal ScriptHost For(Dataset data) => _host?.Fits(data) == true ? _host : _host = new(data);
+    internal ScriptHost For(Dataset data) => _host?.Fits(data) == true ? _host : _host = new(data, compiled);
 }
 
 /// <summary>What a draft runs with.</summary>

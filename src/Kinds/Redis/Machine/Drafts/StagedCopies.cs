@@ -119,6 +119,7 @@ public sealed class StagedCopies(StagingOptions options)
 
     private bool IsLarge(Dataset data, Entry entry)
     {
+        if (entry.Head.IsDetached) { return false; } // One row cannot be copied in pieces.
         long limit = options.PieceBytes / (_copiedBytes > MaxCopiedPieces * options.PieceBytes ? MaxCopiedPieces : 1);
         int leastCost = entry.Head.Type switch
         {

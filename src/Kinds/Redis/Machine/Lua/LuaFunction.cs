@@ -30,4 +30,15 @@ internal sealed class LuaClosure(int id, Prototype prototype, Cell[] captured) :
 internal sealed class Cell
 {
     public LuaValue Value;
+
+    /// <summary>True if it belongs to <see cref="KeptValues"/>, and the running script has not changed it.</summary>
+    public bool IsKept;
+
+    /// <summary>Lets the running script change a kept variable, and has it restored afterwards.</summary>
+    public void Preserve(LuaRuntime runtime)
+    {
+        LuaValue old = Value;
+        runtime.AfterRun.Add(() => (Value, IsKept) = (old, true));
+        IsKept = false;
+    }
 }

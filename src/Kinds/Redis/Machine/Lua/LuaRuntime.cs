@@ -44,6 +44,7 @@ public sealed class LuaRuntime
     internal Prng Random = new(0);
     internal ulong? Rand48; // The state of math.random after math.randomseed.
     internal JsonSettings Json = new();
+    internal readonly List<Action> AfterRun = []; // These restore the KeptValues that the script has changed.
     private readonly LuaThread _main;
     private readonly LuaTable _allGlobals;
     private readonly int _firstId;
@@ -79,6 +80,7 @@ public sealed class LuaRuntime
         Globals.Protect();
         StringMetatable.Protect();
         _main = new LuaThread(this);
+        _main.Reset();
         _firstId = _ids;
     }
 
@@ -130,17 +132,22 @@ public sealed class LuaRuntime
     /// <param name="limits">Beyond these it is stopped, and no <c>pcall</c> helps.</param>
     /// <param name="seed">Of <c>math.random</c>.</param>
     /// <param name="globals">What it sees; null: all.</param>
-    public LuaResult Run(LuaChunk chunk, ReadOnlySpan<LuaValue> keys, ReadOnlySpan<LuaValue> arguments, LuaLimits limits, ulong seed, LuaTable? globals = null)
+    public LuaResult Run(LuaChunk chunk, ReadOnlySpan<LuaValue> keys, ReadOnlySpan<LuaValue> arguments, LuaLimits limits, ulong seed, LuaTable? globals = null) =>
+        Run(chunk, keys, arguments, limits, seed, globals, kept: null);
+
+    /// <summary>Runs a script that may use values of an earlier run.</summary>
+    internal LuaResult Run(
+        LuaChunk chunk, ReadOnlySpan<LuaValue> keys, ReadOnlySpan<LuaValue> arguments, LuaLimits limits, ulong seed,
+        LuaTable? globals, KeptValues? kept)
     {
         _steps = _stepsAtStart = limits.Steps;
         _bytes = _bytesAtStart = limits.Bytes;
         PlanReport();
-        _ids = _firstId;
+        _ids = kept?.LastId ?? _firstId;
         NativeCalls = 0;
         Random = new Prng(seed);
         Rand48 = null;
         Json = new JsonSettings();
-        _main.Reset();
         try
         {
             SetGlobal("KEYS", ListOf(keys));
@@ -163,10 +170,18 @@ public sealed class LuaRuntime
             UsedSteps = limits.Steps - Math.Max(0, _steps);
             _steps = _bytes = _bytesAtStart = long.MaxValue;
             _main.Reset(); // Otherwise every shard would keep the values of its last script alive.
+            foreach (Action restore in AfterRun) { restore(); }
+            AfterRun.Clear();
         }
     }
 
     internal int NextId() => ++_ids;
+
+    /// <summary>The id of the newest table, function or coroutine.</summary>
+    internal int LastId => _ids;
+
+    /// <summary>True for a table or function of the libraries, which no script can change.</summary>
+    internal bool IsBuiltIn(LuaObject value) => value.Id <= _firstId;
 
     /// <summary>How deep tables within tables may be read and written by recursion: the less, the more calls are on the process' stack already.</summary>
     internal int MostNested => Math.Min(1000, 1080 - (4 * NativeCalls));

@@ -16,11 +16,12 @@ public sealed class LuaTable : LuaObject
     private static readonly Node[] NoNodes = new Node[1];
     private static readonly LuaValue[] Missing = new LuaValue[1];
 
-    internal LuaTable? Metatable;
     internal bool IsReadOnly;
     private readonly LuaRuntime _runtime;
     private LuaValue[] _array = [];
     private Node[] _nodes = NoNodes;
+    private LuaTable? _metatable;
+    private bool _isKept; // It belongs to KeptValues, and the running script has not changed it.
     private int _used = 1; // Nodes that have a key, and all of them if there are none.
 
     internal LuaTable(LuaRuntime runtime, int arraySize = 0, int hashSize = 0)
@@ -54,6 +55,16 @@ public sealed class LuaTable : LuaObject
 
     internal static int ObjectBytes => 80;
 
+    internal LuaTable? Metatable
+    {
+        get => _metatable;
+        set
+        {
+            if (_isKept) { Preserve(); }
+            _metatable = value;
+        }
+    }
+
     /// <summary>The value of a key, without metamethods; nil if there is none.</summary>
     public LuaValue this[in LuaValue key]
     {
@@ -64,7 +75,7 @@ public sealed class LuaTable : LuaObject
     /// <summary>The value of a field.</summary>
     public LuaValue this[string key]
     {
-        get => Get(new LuaString(System.Text.Encoding.UTF8.GetBytes(key)));
+        get => _nodes == NoNodes ? default : Get(new LuaString(System.Text.Encoding.UTF8.GetBytes(key)));
         set => Set(new LuaValue(key), value);
     }
 
@@ -137,6 +148,7 @@ public sealed class LuaTable : LuaObject
     /// <summary>Sets a value without metamethods. The key is neither nil nor NaN, and the table not read-only: callers have words for that.</summary>
     internal void Set(in LuaValue key, in LuaValue value)
     {
+        if (_isKept) { Preserve(); }
         int hash;
         if (key.Object == Marks.Number)
         {
@@ -170,7 +182,7 @@ public sealed class LuaTable : LuaObject
     {
         LuaValue[] array = _array;
         int index = unchecked(double.ConvertToIntegerNative<int>(key) - 1);
-        if (index < 0 || index >= array.Length || index + 1 != key || IsReadOnly) { return false; }
+        if (index < 0 || index >= array.Length || index + 1 != key || IsReadOnly || _isKept) { return false; }
         ref LuaValue place = ref array[index];
         if (place.Object is null && Metatable is not null) { return false; }
         place = value;
@@ -180,7 +192,7 @@ public sealed class LuaTable : LuaObject
     internal bool TryReplace(LuaString key, in LuaValue value)
     {
         ref LuaValue place = ref Unsafe.AsRef(in Get(key));
-        if (place.Object is null || IsReadOnly) { return false; }
+        if (place.Object is null || IsReadOnly || _isKept) { return false; }
         place = value;
         return true;
     }
@@ -193,6 +205,28 @@ public sealed class LuaTable : LuaObject
         Metatable?.Protect();
         foreach (LuaValue value in _array) { value.Table?.Protect(); }
         foreach (Node node in _nodes) { node.Value.Table?.Protect(); }
+    }
+
+    /// <summary>Makes it one of <see cref="KeptValues"/>, and lists the values that it refers to.</summary>
+    internal void Keep(Stack<LuaValue> referred)
+    {
+        _isKept = true;
+        referred.Push(new LuaValue((object?)_metatable));
+        foreach (LuaValue value in _array) { referred.Push(value); }
+        foreach (Node node in _nodes)
+        {
+            referred.Push(node.Key);
+            referred.Push(node.Value);
+        }
+    }
+
+    // The script changes copies of the same sizes, so it allocates and iterates as it would in a new table.
+    private void Preserve()
+    {
+        (LuaValue[] array, Node[] nodes, int used, LuaTable? metatable) = (_array, _nodes, _used, _metatable);
+        _runtime.AfterRun.Add(
+            () => (_array, _nodes, _used, _metatable, _isKept) = (array, nodes, used, metatable, true));
+        (_array, _nodes, _isKept) = ([.. array], nodes == NoNodes ? nodes : [.. nodes], false);
     }
 
     private static int HashOf(double number)

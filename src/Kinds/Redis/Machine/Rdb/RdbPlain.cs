@@ -7,7 +7,7 @@ internal static class RdbPlain
 {
     public static IEnumerable<ByteWriter> String(Entry entry, ByteWriter to)
     {
-        int length = entry.AsString().Length;
+        int length = entry.StringLength;
         RdbOutput.Length(to, (ulong)length);
         for (int offset = 0; offset < length; offset += RdbExport.StepBytes)
         {

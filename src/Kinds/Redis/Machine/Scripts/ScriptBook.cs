@@ -40,11 +40,21 @@ internal static class ScriptBook
         return count;
     }
 
+    /// <summary>True if a script is stored. Usually the row of its last use answers, not its source.</summary>
+    /// <param name="data">Has the scripts.</param>
+    /// <param name="hash">The script's name.</param>
+    /// <param name="lastUse">The entry that used it last, about; 0 if none is known.</param>
+    public static bool Has(Dataset data, string hash, out ulong lastUse)
+    {
+        bool isUsed = data.Store.TryGet(Row(UseKind, hash), out ReadOnlySpan<byte> value);
+        lastUse = isUsed ? new ByteReader(value).VarUInt() : 0;
+        return isUsed || data.Store.TryGet(Row(Kind, hash), out _);
+    }
+
     /// <summary>Keeps a script, and notes that it is used.</summary>
     public static void Keep(Dataset data, string hash, ReadOnlySpan<byte> script)
     {
-        byte[] row = Row(Kind, hash);
-        if (!data.Store.TryGet(row, out _))
+        if (!Has(data, hash, out ulong lastUse))
         {
             if (data.ChecksLocks && LockTable.Blocks(data.Store, KeyLocks.Scripts, isWrite: true))
             {
@@ -52,21 +62,19 @@ internal static class ScriptBook
             }
 
             MakeRoom(data, hash);
-            data.Writer.Put(row, script);
+            data.Writer.Put(Row(Kind, hash), script);
         }
 
-        Use(data, hash);
+        Use(data, hash, lastUse);
     }
 
     /// <summary>Notes that a script is used.</summary>
-    public static void Use(Dataset data, string hash)
+    public static void Use(Dataset data, string hash, ulong lastUse)
     {
-        byte[] row = Row(UseKind, hash);
-        ulong last = data.Store.TryGet(row, out ReadOnlySpan<byte> value) ? new ByteReader(value).VarUInt() : 0;
-        if (last != 0 && data.Index.Value < last + KeptBetween) { return; }
+        if (lastUse != 0 && data.Index.Value < lastUse + KeptBetween) { return; }
         var now = new ByteWriter(16);
         now.VarUInt(data.Index.Value);
-        data.Writer.Put(row, now.Written);
+        data.Writer.Put(Row(UseKind, hash), now.Written);
     }
 
     /// <summary>Forgets all.</summary>
@@ -117,5 +125,11 @@ internal static class ScriptBook
         data.Writer.Delete(gone);
     }
 
-    private static byte[] Row(byte kind, string hash) => [0x03, kind, .. Encoding.ASCII.GetBytes(hash)];
+    private static byte[] Row(byte kind, string hash)
+    {
+        byte[] row = new byte[2 + hash.Length];
+        (row[0], row[1]) = (0x03, kind);
+        Encoding.ASCII.GetBytes(hash, row.AsSpan(2));
+        return row;
+    }
 }

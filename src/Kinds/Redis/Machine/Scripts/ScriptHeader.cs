@@ -73,10 +73,9 @@ internal static class ScriptHeader
         string name = Encoding.Latin1.GetString(words[1]);
         if (command == "fcall")
         {
-            return FunctionBook.LibraryOf(data, name) is not { } library ||
-                !new ScriptHost(data).TryDescribe(
-                    FunctionBook.Find(data, library), data: null, out List<LibraryFunction> functions, out _) ||
-                functions.Exists(function => function.Name.Equals(name, StringComparison.OrdinalIgnoreCase) && (function.Flags & ScriptFlags.NoWrites) == 0);
+            return FunctionBook.LibraryOf(data, name, out _) is not { } library
+                || new ScriptHost(data).Load(FunctionBook.Find(data, library), data: null, out _) is not { } loaded
+                || Array.Exists(loaded.Named(name), static one => (one.Function.Flags & ScriptFlags.NoWrites) == 0);
         }
 
         ReadOnlyMemory<byte> script = command == "eval" ? words.Memory(1) : command == "evalsha" ? ScriptBook.Find(data, name.ToLowerInvariant()) ?? [] : default;

@@ -11,8 +11,9 @@ namespace Quorate.Redis.Machine;
 /// </summary>
 internal sealed class ScriptHost
 {
-    private const int MostKept = 1000; // Compiled scripts in memory.
-    private const long MostKeptBytes = 16 * 1024 * 1024; // Of their sources.
+    private const int MaxLibraries = 1000; // In memory.
+    private const long MaxLibraryBytes = 16 * 1024 * 1024; // Of their sources and values.
+    private const long MaxKeptValueBytes = 4 * 1024 * 1024; // Of one library. Results depend on this number.
     private const long StepsOfCall = 200; // What a command costs at least, in instructions of Lua.
     private const long MaxWrittenBytes = 128 * 1024 * 1024; // So that a short loop cannot use up the disk's reserve.
     private const int StepsPerUnit = 64; // Of the pacer's work.
@@ -22,10 +23,12 @@ internal sealed class ScriptHost
     // Some tenths of a second, for which the other clients of the keyspace wait.
     private static readonly LuaLimits Limits = new(Steps: 30_000_000, Bytes: 128L * 1024 * 1024);
 
+    private static readonly LuaChunk Caller =
+        LuaChunk.Compile("return redis.called_function()(KEYS, ARGV)"u8.ToArray(), "@user_function", out _)!;
+
     private readonly Version _version;
     private readonly LuaRuntime _runtime;
-    private readonly Dictionary<string, (LuaChunk Chunk, ScriptFlags Flags)> _chunks = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, (List<LibraryFunction> Functions, long Steps)> _described = new(StringComparer.Ordinal); // By the library's hash.
+    private readonly Dictionary<string, LoadedLibrary> _libraries = new(StringComparer.Ordinal); // By their hashes.
     private readonly Arguments _words = new();
     private readonly ByteWriter _wordBytes = new();
     private readonly ByteWriter _replyBytes = new();
@@ -35,13 +38,15 @@ internal sealed class ScriptHost
     private (long Rows, long WrittenBytes) _before;
     private bool _isReadOnly;
     private bool _hasStoredData; // Whether a command has given the script more than a count or a status.
-    private long _keptBytes;
+    private long _libraryBytes;
+    private bool _hasShownGlobals; // The code of a library can ask for them, and then depends on the call.
     private Action<LibraryFunction, LuaValue>? _register; // While a library runs.
     private LuaValue _function; // Of it the one that is called.
     private LuaTable? _libraryGlobals; // What its code sees before a function is called.
 
-    public ScriptHost(Dataset data)
+    public ScriptHost(Dataset data, CompiledScripts? compiled = null)
     {
+        Compiled = compiled ?? new();
         _version = RedisVersion.At(data.Level);
         _reply = new ReplyWriter(_replyBytes) { IsLegacy = data.IsLegacy };
         _runtime = new LuaRuntime(AddLibrary, data.IsLegacy)
@@ -52,6 +57,9 @@ internal sealed class ScriptHost
 
     /// <inheritdoc cref="Dataset.IsLegacy"/>
     public bool IsLegacy => _runtime.IsLegacy;
+
+    /// <summary>The scripts that need not be compiled again.</summary>
+    public CompiledScripts Compiled { get; }
 
     /// <summary>The number of instructions that one script may execute.</summary>
     public static long MostSteps => Limits.Steps;
@@ -69,28 +77,23 @@ internal sealed class ScriptHost
         if (memory.IsBounded && (long)sourceBytes * CompileFactor > memory.Limit) { throw memory.Exceeded(); }
     }
 
-    /// <summary>Compiles a script, or finds it compiled.</summary>
-    /// <returns>False if it does not compile, with the reason.</returns>
-    public bool TryCompile(string hash, ReadOnlyMemory<byte> script, out LuaChunk? chunk, out ScriptFlags flags, out string error)
+    /// <summary>Compiles a script, or finds it compiled. Returns null if it does not compile.</summary>
+    public CompiledScript? Compile(string hash, ReadOnlyMemory<byte> script, out string error)
     {
         error = "";
-        if (_chunks.TryGetValue(hash, out (LuaChunk Chunk, ScriptFlags Flags) known))
+        if (Compiled.Find(hash) is { } known) { return known; }
+        if (!ScriptHeader.TryRead(script, out ReadOnlyMemory<byte> body, out ScriptFlags flags, out error))
         {
-            (chunk, flags) = known;
-            return true;
+            return null;
         }
 
-        chunk = null;
-        if (!ScriptHeader.TryRead(script, out ReadOnlyMemory<byte> body, out flags, out error)) { return false; }
-        chunk = LuaChunk.Compile(body, "@user_script", out string? wrong);
-        if (chunk is null)
+        if (LuaChunk.Compile(body, "@user_script", out string? wrong) is { } chunk)
         {
-            error = $"ERR Error compiling script (new function): {wrong}";
-            return false;
+            return Compiled.Add(hash, new(chunk, script.Length, script.Span.StartsWith("#!"u8), flags));
         }
 
-        Keep(hash, chunk, flags, script.Length);
-        return true;
+        error = $"ERR Error compiling script (new function): {wrong}";
+        return null;
     }
 
     /// <summary>Runs a script within a command, and writes its reply.</summary>
@@ -99,15 +102,17 @@ internal sealed class ScriptHost
     /// <param name="name">What errors call it: its hash, or a function's name.</param>
     /// <param name="isReadOnly">True if it may not write.</param>
     /// <param name="keys">The range of words that are keys; what is behind them are the arguments.</param>
-    public void Run(Call call, LuaChunk chunk, string name, bool isReadOnly, Range keys) => Run(call, chunk, name, isReadOnly, keys, globals: null);
+    public void Run(Call call, LuaChunk chunk, string name, bool isReadOnly, Range keys) =>
+        Run(call, chunk, name, isReadOnly, keys, globals: null, kept: null);
 
-    private void Run(Call call, LuaChunk chunk, string name, bool isReadOnly, Range keys, LuaTable? globals)
+    private void Run(
+        Call call, LuaChunk chunk, string name, bool isReadOnly, Range keys, LuaTable? globals, KeptValues? kept)
     {
         (int start, int count) = keys.GetOffsetAndLength(call.Count);
         CommandMemory memory = call.Data.Memory;
         for (int i = start; i < call.Count; i++) { memory.Take(call[i].Length + ArgumentOverhead); }
-        LuaValue[] keyValues = [.. Enumerable.Range(start, count).Select(i => new LuaValue(call[i]))];
-        LuaValue[] arguments = [.. Enumerable.Range(start + count, call.Count - start - count).Select(i => new LuaValue(call[i]))];
+        var words = new LuaValue[call.Count - start];
+        for (int i = 0; i < words.Length; i++) { words[i] = new LuaValue(call[start + i]); }
         (CommandRunner? before, bool wasReadOnly, int database, CommandContext context, bool isAwaited) = (_runner, _isReadOnly, call.Data.Database, call.Runner.Context, call.Runner.IsAwaited);
         (_runner, _isReadOnly) = (call.Runner, isReadOnly);
         (_pacer, _before) = (call.Data.Pacer, call.Data.Counts);
@@ -123,7 +128,8 @@ internal sealed class ScriptHost
         {
             long most = Math.Min(Limits.Steps, call.Runner.ScriptSteps);
             var limits = new LuaLimits(most, memory.IsBounded ? memory.Limit - memory.Used : Limits.Bytes);
-            LuaResult result = _runtime.Run(chunk, keyValues, arguments, limits, call.Random.Next(), globals);
+            LuaResult result = _runtime.Run(
+                chunk, words.AsSpan(0, count), words.AsSpan(count), limits, call.Random.Next(), globals, kept);
             call.Runner.ScriptSteps -= _runtime.UsedSteps;
             isKept = result.End != LuaEnd.Exhausted;
             if (memory.IsBounded && _runtime.IsOutOfMemory) { throw memory.Exceeded(); }
@@ -165,10 +171,31 @@ internal sealed class ScriptHost
         }
     }
 
-    /// <summary>Runs a function of a library.</summary>
-    public void RunFunction(Call call, ReadOnlyMemory<byte> library, string name, bool isReadOnly, Range keys)
+    /// <summary>Calls a function of a library whose values are kept. The library's code does not run.</summary>
+    public void RunFunction(Call call, LoadedLibrary library, string name, bool isReadOnly, Range keys)
     {
-        if (ChunkOf(library) is not { } chunk)
+        call.Data.Memory.Take(library.Bytes);
+        foreach ((LibraryFunction function, LuaValue callback) in library.Named(name))
+        {
+            _function = callback;
+            isReadOnly |= (function.Flags & ScriptFlags.NoWrites) != 0;
+        }
+
+        try
+        {
+            Run(call, Caller, name, isReadOnly, keys, _libraryGlobals, library.Values);
+        }
+        finally
+        {
+            _function = default;
+        }
+    }
+
+    /// <summary>Runs the code of a library, and then one of its functions.</summary>
+    public void RunWithLibrary(
+        Call call, string hash, ReadOnlyMemory<byte> library, string name, bool isReadOnly, Range keys)
+    {
+        if (ChunkOf("function " + hash, library) is not { } chunk)
         {
             call.RefuseAtLimit("ERR the library of this function is too complex to be called");
             return;
@@ -182,7 +209,7 @@ internal sealed class ScriptHost
         };
         try
         {
-            Run(call, chunk, name, isReadOnly, keys, _libraryGlobals);
+            Run(call, chunk, name, isReadOnly, keys, _libraryGlobals, kept: null);
         }
         finally
         {
@@ -191,38 +218,39 @@ internal sealed class ScriptHost
         }
     }
 
-    /// <summary>Runs a library's code to learn which functions it has.</summary>
+    /// <summary>Finds a library that has been loaded, and counts the same cost as <see cref="Load"/>.</summary>
+    public LoadedLibrary? FindLibrary(string hash, Dataset? data)
+    {
+        if (!_libraries.TryGetValue(hash, out LoadedLibrary? known) || data is null) { return known; }
+        CheckSize(data, known.Length);
+        data.Cost += known.Steps;
+        return known;
+    }
+
+    /// <summary>Runs a library's code to learn which functions it has. Returns null if it is refused.</summary>
     /// <param name="library">The code.</param>
     /// <param name="data">Bears the cost, which is the same whether this member has done it before or not; null: nobody does.</param>
-    /// <param name="functions">What it registers.</param>
     /// <param name="error">What is wrong with it.</param>
-    public bool TryDescribe(ReadOnlyMemory<byte> library, Dataset? data, out List<LibraryFunction> functions, out string error)
+    public LoadedLibrary? Load(ReadOnlyMemory<byte> library, Dataset? data, out string error)
     {
         error = "";
         if (data is not null) { CheckSize(data, library.Length); }
         string hash = ScriptBook.HashOf(library.Span);
-        if (_described.TryGetValue(hash, out (List<LibraryFunction> Functions, long Steps) known))
-        {
-            functions = known.Functions;
-            if (data is not null) { data.Cost += known.Steps; }
-            return true;
-        }
-
-        var found = functions = [];
+        if (FindLibrary(hash, data) is { } known) { return known; }
         LuaChunk? chunk = LuaChunk.Compile(library[library.Span.IndexOf((byte)'\n')..], "@user_function", out string? wrong);
         if (chunk is null)
         {
             error = $"ERR Error compiling function: {wrong}";
-            return false;
+            return null;
         }
 
+        List<(LibraryFunction Function, LuaValue Callback)> found = [];
         LuaResult result = RunLibrary(chunk, data?.Pacer, found);
-        long steps = _runtime.UsedSteps;
-        if (data is not null) { data.Cost += steps; }
+        if (data is not null) { data.Cost += _runtime.UsedSteps; }
         if (result.End == LuaEnd.Exhausted)
         {
             error = $"ERR FUNCTION LOAD timeout: {result.Value}";
-            return data?.Undo is null ? false : throw new LimitReachedException(error);
+            return data?.Undo is null ? null : throw new LimitReachedException(error);
         }
 
         if (result.End != LuaEnd.Returned)
@@ -230,25 +258,45 @@ internal sealed class ScriptHost
             string reason = !IsLegacy ? ScriptFunctions.ErrorText(result.Value)
                 : (result.Value.Table is { } table ? table["err"] : result.Value).ToString();
             error = $"ERR Error registering functions: {reason}";
-            return false;
+            return null;
         }
 
-        string? twice = found.GroupBy(static function => function.Name).FirstOrDefault(static group => group.Count() > 1)?.Key;
+        string? twice = found.GroupBy(static one => one.Function.Name).FirstOrDefault(static group => group.Count() > 1)?.Key;
         string failed = IsLegacy ? "ERR Error registering functions:" : "ERR Error registering functions: ERR";
         error = found.Count == 0 ? "ERR No functions registered"
             : twice is not null ? $"{failed} Function already exists in the library"
-            : found.Any(static function => !LibraryHeader.IsName(function.Name))
+            : found.Any(static one => !LibraryHeader.IsName(one.Function.Name))
                 ? $"{failed} Library names can only contain letters, numbers, or underscores(_) and must be at least one character long"
                 : "";
-        if (error.Length > 0) { return false; }
-        if (_described.Count >= MostKept) { _described.Clear(); }
-        _described[hash] = (found, steps);
-        return true;
+        return error.Length > 0 ? null : Keep(hash, library.Length, found);
     }
 
-    private LuaResult RunLibrary(LuaChunk chunk, Pacer? pacer, List<LibraryFunction> found)
+    // Whether the values are kept follows from the code alone, so all members decide alike.
+    private LoadedLibrary Keep(string hash, int length, List<(LibraryFunction Function, LuaValue Callback)> found)
     {
-        (_register, _pacer) = ((function, _) => found.Add(function), pacer);
+        KeptValues? values = _hasShownGlobals || _runtime.UsedBytes > MaxKeptValueBytes ? null
+            : KeptValues.TryKeep(_runtime, found.Select(static one => one.Callback));
+        if (values is null) { found = found.ConvertAll(static one => (one.Function, default(LuaValue))); }
+        long bytes = length + (values is null ? 0 : _runtime.UsedBytes);
+        _libraryBytes += bytes;
+        if (_libraries.Count >= MaxLibraries || _libraryBytes > MaxLibraryBytes)
+        {
+            _libraries.Clear();
+            _libraryBytes = bytes;
+        }
+
+        return _libraries[hash] = new(found)
+        {
+            Length = length,
+            Steps = _runtime.UsedSteps,
+            Bytes = _runtime.UsedBytes,
+            Values = values,
+        };
+    }
+
+    private LuaResult RunLibrary(LuaChunk chunk, Pacer? pacer, List<(LibraryFunction, LuaValue)> found)
+    {
+        (_register, _pacer, _hasShownGlobals) = ((function, callback) => found.Add((function, callback)), pacer, false);
         try
         {
             return _runtime.Run(chunk, [], [], Limits, seed: 0, _libraryGlobals);
@@ -260,29 +308,14 @@ internal sealed class ScriptHost
     }
 
     // A library with a last line that calls the function which is wanted.
-    private LuaChunk? ChunkOf(ReadOnlyMemory<byte> library)
+    private LuaChunk? ChunkOf(string key, ReadOnlyMemory<byte> library)
     {
-        string hash = "function " + ScriptBook.HashOf(library.Span);
-        if (_chunks.TryGetValue(hash, out (LuaChunk Chunk, ScriptFlags Flags) known)) { return known.Chunk; }
+        if (Compiled.Find(key) is { } known) { return known.Chunk; }
         ReadOnlyMemory<byte> body = library[library.Span.IndexOf((byte)'\n')..];
         LuaChunk? chunk = LuaChunk.Compile((byte[])[.. body.Span, .. "\nreturn redis.called_function()(KEYS, ARGV)"u8], "@user_function", out _)
             ?? LuaChunk.Compile( // Nothing may stand behind a return.
                 (byte[])[.. "(function(...)"u8, .. body.Span, .. "\nend)(...)\nreturn redis.called_function()(KEYS, ARGV)"u8], "@user_function", out _);
-        if (chunk is not null) { Keep(hash, chunk, ScriptFlags.None, library.Length); }
-        return chunk;
-    }
-
-    // What is not kept is compiled anew when it is used: no state depends on it.
-    private void Keep(string hash, LuaChunk chunk, ScriptFlags flags, int length)
-    {
-        _keptBytes += length;
-        if (_chunks.Count >= MostKept || _keptBytes > MostKeptBytes)
-        {
-            _chunks.Clear();
-            _keptBytes = length;
-        }
-
-        _chunks[hash] = (chunk, flags);
+        return chunk is null ? null : Compiled.Add(key, new(chunk, library.Length)).Chunk;
     }
 
     private void Write(Call call, in LuaResult result, string name)
@@ -330,6 +363,7 @@ internal sealed class ScriptHost
         library["register_function"] = runtime.NewFunction(Register);
         library["called_function"] = runtime.NewFunction(call =>
         {
+            _hasShownGlobals = true;
             call.Runtime.ShowAllGlobals();
             return call.Return(_function);
         });

@@ -314,8 +314,9 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
 
     /// <summary>Writes a key's record. A collection without elements is removed, unless it is a stream.</summary>
     /// <param name="entry">With its new head.</param>
-    /// <param name="body">What is behind the head; may be memory of the store.</param>
-    public void Save(Entry entry, ReadOnlySpan<byte> body)
+    /// <param name="body">What is behind the head. Unless it is detached, it may be memory of the store.</param>
+    /// <param name="maxInlineBytes">A longer string or document becomes a <see cref="DetachedValue"/>.</param>
+    public void Save(Entry entry, ReadOnlySpan<byte> body, int maxInlineBytes = DetachedValue.MaxInlineBytes)
     {
         if (entry.Head.IsCollection && entry.Head.Type != KeyType.Stream && entry.Head.Count == 0)
         {
@@ -329,6 +330,12 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
             return;
         }
 
+        if (DetachedValue.IsDue(this, entry, body.Length, maxInlineBytes))
+        {
+            DetachedValue.Write(this, entry, body);
+            body = default;
+        }
+
         KeyHead old = entry.Stored;
         entry.Head = entry.Head with { Changed = Version };
         _record.Clear();
@@ -340,7 +347,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         Cost += _record.Length;
         if (entry.Head == new KeyHead { Type = KeyType.String, Changed = Version }) { Cache?.Set(_row.Written, (long)Version.Value, version: 1, lease: 0); }
         else { Cache?.Forget(_row.Written); }
-        if (old.Rows != 0 && old.Rows != entry.Head.Rows) { DeleteRows(old.Rows); }
+        if (old.Rows != 0 && old.Rows != entry.Head.Rows) { DeleteRows(old); }
         Plan(entry, old, entry.Head);
         Count(entry, old, entry.Head);
         entry.IsThere = true;
@@ -355,7 +362,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     }
 
     /// <summary>Writes a head alone: a deadline, a count.</summary>
-    public void Save(Entry entry) => Save(entry, entry.Body);
+    public void Save(Entry entry) => SaveAgain(entry, entry);
 
     /// <summary>Removes a key with all that it holds, however much that is.</summary>
     /// <returns>True if it was there.</returns>
@@ -368,7 +375,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
             return false;
         }
 
-        if (old.Rows != 0) { DeleteRows(old.Rows); }
+        if (old.Rows != 0) { DeleteRows(old); }
         Forget(entry, old);
         return true;
     }
@@ -379,7 +386,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         Delete(to);
         KeyHead old = from.Stored;
         to.Head = from.Head;
-        Save(to, from.Body);
+        SaveAgain(from, to);
         Forget(from, old);
         if (head.IsConverting && old.Rows != 0) { SlotMover.NoteMisplaced(this, to); }
     }
@@ -507,6 +514,44 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         ReadOnlySpan<byte> body = record[offset..];
         if (body.Length > Entry.MostKept) { Cost += body.Length; } // Others were counted with the look at the key, whether they had to be read again or not.
         return body;
+    }
+
+    /// <summary>Returns the length of a body without reading it from a value file.</summary>
+    public int ReadBodyLength(Entry entry)
+    {
+        if (Level < FeatureLevel.SixthRelease) { return ReadBody(entry).Length; } // Older entries count its bytes.
+        KeyOf(entry);
+        bool isThere = store.TryGetHead(_row.Written, out ValueHead record);
+        Invariant.Holds(isThere, $"a key of {entry.Key.Length} bytes was there a moment ago");
+        KeyHead.Read(record.Bytes, out int offset);
+        return record.Length - offset;
+    }
+
+    /// <summary>Returns the prefix of a key's rows of one kind. It is valid until the dataset is used again.</summary>
+    public ReadOnlySpan<byte> ElementsRow(ulong rows, byte kind)
+    {
+        StoreRows.Elements(_otherRow, rows, kind);
+        return _otherRow.Written;
+    }
+
+    // A body that gets its own row is copied first, because the store may not be given its own memory.
+    private void SaveAgain(Entry from, Entry to)
+    {
+        ReadOnlySpan<byte> body = from.Body;
+        bool moves = DetachedValue.IsDue(this, to, body.Length, DetachedValue.MaxRewrittenBytes);
+        Save(to, moves ? ByteArrays.Copy(body) : body, DetachedValue.MaxRewrittenBytes);
+    }
+
+    private void DeleteRows(in KeyHead old)
+    {
+        if (!old.IsDetached || _undo is not null || Draft is not null)
+        {
+            DeleteRows(old.Rows);
+            return;
+        }
+
+        Limit?.NoteGone(Store, old.Rows);
+        DetachedValue.Delete(this, PlainWriter, old.Rows);
     }
 
     private void Forget(Entry entry, in KeyHead old)

@@ -40,7 +40,11 @@ internal sealed class Entry(Dataset data)
     /// <summary>What is behind its head. Valid until something is written.</summary>
     public ReadOnlySpan<byte> Body => !IsThere ? default : _length >= 0 ? _body.AsSpan(0, _length) : data.ReadBody(this);
 
-    /// <summary>Opens the value of a string key. A chunked string has an empty <see cref="Body"/>.</summary>
+    /// <summary>The length of a string, which is not read for that.</summary>
+    public int StringLength => !IsThere ? 0 : _head.Rows != 0 ? (int)_head.Count
+        : _length >= 0 ? _length : data.ReadBodyLength(this);
+
+    /// <summary>Opens the value of a string key. A chunked or detached string has an empty <see cref="Body"/>.</summary>
     public StringValue AsString() => new(data, this);
 
     /// <summary>Begins anew with another key.</summary>

@@ -83,13 +83,14 @@ internal sealed class StringEdit
     public void Save()
     {
         _entry.Head.Type = KeyType.String;
+        if (_entry.Head.IsDetached) { _entry.Head = _entry.Head with { Rows = 0, Count = 0, HasGrown = false }; }
         if (_chunks is null) { _data.Save(_entry, _whole); }
         else { _chunks.Save(_data, _entry, Length); }
     }
 
-    // A string that is being converted has no rows yet: the buffer holds all of its chunks that are not zeros.
+    // A string that is being converted has no chunks yet: the buffer holds all of its chunks that are not zeros.
     private void ReadStored(int offset, Span<byte> to)
     {
-        if (_entry.Head.Rows != 0) { _entry.AsString().Read(offset, to); }
+        if (_entry.Head.IsChunked) { _entry.AsString().Read(offset, to); }
     }
 }

@@ -3,11 +3,11 @@ using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
 
-/// <summary>Reads a string in either of its stored forms. It is valid until something is written.</summary>
+/// <summary>Reads a string in any of its stored forms. It is valid until something is written.</summary>
 /// <remarks>
-/// A <em>whole</em> string is the body of its key's record. A <em>chunked</em> string has an empty body, its length in
-/// <see cref="KeyHead.Count"/>, and a row <c>'b' index u32</c> for each chunk. A row omits the trailing zeros of its
-/// chunk, and a chunk of zeros has no row.
+/// A <em>whole</em> string is the body of its key's record, or a <see cref="DetachedValue"/>. A <em>chunked</em> string
+/// has an empty body, its length in <see cref="KeyHead.Count"/>, and a row <c>'b' index u32</c> for each chunk. A row
+/// omits the trailing zeros of its chunk, and a chunk of zeros has no row.
 /// </remarks>
 internal readonly ref struct StringValue
 {
@@ -25,7 +25,7 @@ internal readonly ref struct StringValue
     public StringValue(Dataset data, Entry entry)
     {
         (Data, Entry) = (data, entry);
-        Body = entry.Body;
+        Body = entry.Head.IsDetached ? DetachedValue.Read(data, entry) : entry.Body;
         Length = IsChunked ? (int)entry.Head.Count : Body.Length;
     }
 
@@ -42,7 +42,7 @@ internal readonly ref struct StringValue
     public int Length { get; }
 
     /// <summary>True if the string is stored in chunks.</summary>
-    public bool IsChunked => Entry.Head.Rows != 0;
+    public bool IsChunked => Entry.Head.IsChunked;
 
     /// <summary>Returns the length up to which commands may extend a string.</summary>
     public static int MaxLength(Dataset data) =>

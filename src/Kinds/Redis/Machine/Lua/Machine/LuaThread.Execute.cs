@@ -121,7 +121,14 @@ internal sealed partial class LuaThread
                 case Op.GetCell: registers[i.A] = Unsafe.As<Cell>(registers[i.B].Object)!.Value; continue;
                 case Op.SetCell: Unsafe.As<Cell>(registers[i.A].Object)!.Value = registers[i.B]; continue;
                 case Op.GetCaptured: registers[i.A] = closure.Captured[i.B].Value; continue;
-                case Op.SetCaptured: closure.Captured[i.B].Value = registers[i.A]; continue;
+                case Op.SetCaptured:
+                    {
+                        Cell cell = closure.Captured[i.B];
+                        if (cell.IsKept) { cell.Preserve(Runtime); }
+                        cell.Value = registers[i.A];
+                        continue;
+                    }
+
                 case Op.GetGlobal:
                     {
                         ref readonly LuaValue value = ref Runtime.Globals.Get(Unsafe.As<LuaString>(constants[i.C].Object)!);
@@ -475,7 +482,7 @@ internal sealed partial class LuaThread
     private LuaClosure MakeClosure(LuaClosure outer, Prototype prototype, Span<LuaValue> registers)
     {
         Runtime.TakeBytes(56 + (8 * prototype.Captures.Length));
-        var captured = new Cell[prototype.Captures.Length];
+        Cell[] captured = prototype.Captures.Length == 0 ? [] : new Cell[prototype.Captures.Length];
         for (int i = 0; i < captured.Length; i++)
         {
             Capture capture = prototype.Captures[i];
@@ -488,7 +495,7 @@ internal sealed partial class LuaThread
     // Steps back once, as the loop begins with a step.
     private void PrepareLoop(Span<LuaValue> values)
     {
-        string[] names = ["initial value", "limit", "step"];
+        ReadOnlySpan<string> names = ["initial value", "limit", "step"];
         for (int i = 0; i < values.Length; i++)
         {
             if (!LuaArithmetic.TryNumber(values[i], out double number)) { throw Error($"'for' {names[i]} must be a number"); }
