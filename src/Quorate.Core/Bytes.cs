@@ -19,6 +19,9 @@ public sealed class ByteWriter : IBufferWriter<byte>
     /// <param name="capacity">First size of the buffer in bytes; it doubles as needed.</param>
     public ByteWriter(int capacity = 256) => _buffer = ByteArrays.Allocate(Math.Max(16, capacity));
 
+    /// <summary>Creates an empty writer that begins with the caller's buffer.</summary>
+    public ByteWriter(byte[] buffer) => _buffer = buffer;
+
     /// <summary>Bytes written.</summary>
     public int Length { get; private set; }
 

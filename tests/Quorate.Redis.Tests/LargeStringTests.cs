@@ -62,11 +62,11 @@ public sealed class LargeStringTests
     }
 
     [Fact]
-    public void A_value_of_some_hundred_kilobytes_is_one_row()
+    public void A_value_of_some_hundred_kilobytes_is_not_chunked()
     {
         _redis.Do("SET", "k", Large[..500_000]);
         _redis.Do("PERSIST k");
-        Assert.Equal(2, _redis.Store.Count); // The key, and the record of the group.
+        Assert.Equal(3, _redis.Store.Count); // The key, its value, and the record of the group.
     }
 
     [Fact]

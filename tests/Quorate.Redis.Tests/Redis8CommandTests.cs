@@ -130,4 +130,21 @@ public sealed class Redis8CommandTests
         Assert.Equal(exists, _redis.Do("EXISTS k"));
         Assert.Equal(0, _redis.Machine.Transactions.Counts.Mismatches);
     }
+
+    [Theory]
+    [InlineData("XADD s KEEPREF MAXLEN 1 2-1 f v", "$3 2-1")]
+    [InlineData("XTRIM s MAXLEN 0 KEEPREF", ":1")]
+    [InlineData("XADD s IDMP producer 1 * f v", "-ERR the option IDMP is not supported")]
+    [InlineData("XADD s IDMPAUTO producer * f v", "-ERR the option IDMPAUTO is not supported")]
+    [InlineData("XADD s DELREF * f v", "-ERR the option DELREF is not supported")]
+    [InlineData("XTRIM s MAXLEN 0 ACKED", "-ERR the option ACKED is not supported")]
+    [InlineData("CONFIG GET dir bind", "*4 $4 bind $0  $3 dir $0")]
+    public void Newer_options_are_known_from_their_feature_level_on(string command, string reply)
+    {
+        _redis.Do("XADD s 1-1 f v");
+        _redis.Level = FeatureLevel.SixthRelease - 1;
+        Assert.DoesNotContain(reply, _redis.Do(command), StringComparison.Ordinal);
+        _redis.Level = FeatureLevel.Newest;
+        Assert.StartsWith(reply, _redis.Do(command), StringComparison.Ordinal);
+    }
 }

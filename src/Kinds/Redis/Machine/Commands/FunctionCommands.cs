@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
 
@@ -52,13 +53,14 @@ internal static class FunctionCommands
         bool writes = Array.Exists(named, static one => (one.Function.Flags & ScriptFlags.NoWrites) == 0);
         if (!call.IsLegacy && named.Length > 0) { name = named[^1].Function.Name; }
         if (isReadOnly && writes) { call.Refuse(ScriptCommands.WritesInReadOnly); }
-        else if (loaded is { Values: not null } && call.Data.Level >= Core.FeatureLevel.SixthRelease)
+        else if (loaded is { Values: not null } && call.Data.Level >= FeatureLevel.SixthRelease)
         {
             host.RunFunction(call, loaded, name, isReadOnly, keys);
         }
-        else { host.RunWithLibrary(call, hash, Code(), name, isReadOnly, keys); }
+        else { host.RunWithLibrary(call, Code(), name, isReadOnly, keys); }
 
-        byte[] Code() => code ??= FunctionBook.Find(call.Data, library)!;
+        byte[] Code() => code ??= FunctionBook.Find(call.Data, library)
+            ?? throw new InvariantException("the library of a function is missing");
     }
 
     private static void Load(Call call)
@@ -96,7 +98,7 @@ internal static class FunctionCommands
 
     private static void Dump(Call call)
     {
-        var dump = new Core.ByteWriter();
+        var dump = new ByteWriter();
         FunctionDump.Write(dump, FunctionBook.All(call.Data).Select(static library => library.Code));
         call.Reply.Bulk(dump.Written);
     }

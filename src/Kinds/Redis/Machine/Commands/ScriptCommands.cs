@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
 
@@ -64,7 +65,8 @@ internal static class ScriptCommands
 
         CompiledScript? script = call.Runner.Scripts.Compiled.Find(hash);
         if (script is not null) { ScriptHost.CheckSize(call.Data, script.Length); }
-        script ??= Compile(call, hash, ScriptBook.Find(call.Data, hash)!);
+        script ??= Compile(call, hash, ScriptBook.Find(call.Data, hash)
+            ?? throw new InvariantException("a script that has been used is missing"));
         if (script is null || !HasRoom(call, script)) { return; }
         ScriptBook.Use(call.Data, hash, lastUse);
         Run(call, script, hash, isReadOnly, keys);

@@ -1,3 +1,5 @@
+using Quorate.Core;
+
 namespace Quorate.Redis.Machine;
 
 /// <summary>The options of XADD and XTRIM, which stand behind the key.</summary>
@@ -18,7 +20,7 @@ internal struct StreamTrimOptions
         options = default;
         bool isAdd = call.Spec.Name == "xadd";
         long limit = -1;
-        bool namesOptions = call.Data.Level >= Core.FeatureLevel.SixthRelease;
+        bool namesOptions = call.Data.Level >= FeatureLevel.SixthRelease;
         bool keepsReferences = false;
         int i = 2;
         for (; i < call.Count; i++)

@@ -49,10 +49,11 @@ internal static class JsonCommands
 
     private static CommandHandler Handler(int maxWords, Action<JsonCall> run) => call =>
     {
+        using var json = new JsonCall(call);
         try
         {
             if (call.Count > maxWords) { call.Refuse(Errors.Arity(call.Spec.Name)); }
-            else { run(new JsonCall(call)); }
+            else { run(json); }
         }
         catch (JsonRefusalException refusal)
         {

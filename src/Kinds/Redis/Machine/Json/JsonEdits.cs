@@ -72,8 +72,11 @@ internal static class JsonEdits
     private static void Insert(JsonCall json, long? index, int firstValue)
     {
         List<JsonItem> values = [.. Enumerable.Range(firstValue, json.Call.Count - firstValue).Select(json.Value)];
-        EditArrays(json, hasTextResults: false, items =>
+        Edit(json, json.Path(), JsonValueKind.Array, hasTextResults: false, array =>
         {
+            if (index is null && array.TryAppend(values, json.NewBuffer)) { return Text(array.CountChildren()); }
+            List<JsonItem> items = array.Children;
+            json.Budget.Spend(items.Count);
             long at = (index < 0 ? index + items.Count : index) ?? items.Count;
             if (at < 0 || at > items.Count) { throw new JsonRefusalException("ERR index out of bounds"); }
             items.InsertRange((int)at, values.ConvertAll(value => new JsonItem(value.ToText(), json.Budget)));

@@ -7,16 +7,19 @@ namespace Quorate.Redis.Machine;
 
 /// <summary>
 /// A value in a document while a command works on it. It is a slice of canonical text until the command asks for its
-/// children, so only the containers along a path are taken apart.
+/// children. A path finds a member or an element in the text, without taking its container apart.
 /// </summary>
 internal sealed class JsonItem
 {
     private const int Overhead = 96;
     private const int MaxSearches = 32; // A patch with more members finds them in a dictionary.
+    private const int MaxScans = 4; // A container that is searched more often is taken apart.
 
     private readonly WorkBudget _budget;
     private ReadOnlyMemory<byte> _text;
     private List<JsonItem>? _children;
+    private List<(Range Place, JsonItem Item)>? _picked; // Children that were found in the text, in its order.
+    private int _scans;
 
     public JsonItem(ReadOnlyMemory<byte> text, WorkBudget budget)
     {
@@ -66,14 +69,15 @@ internal sealed class JsonItem
     }
 
     /// <summary>Replaces the value with canonical text.</summary>
-    public void Replace(ReadOnlyMemory<byte> text) => (_text, _children) = (text, null);
+    public void Replace(ReadOnlyMemory<byte> text) => (_text, _children, _picked) = (text, null, null);
 
     /// <summary>Returns the canonical text.</summary>
-    public ReadOnlyMemory<byte> ToText()
+    /// <param name="buffer">Takes the text if the value was taken apart; null for a new buffer.</param>
+    public ReadOnlyMemory<byte> ToText(Func<int, ByteWriter>? buffer = null)
     {
         const int RoomForEdits = 256;
-        if (_children is null) { return _text; }
-        ByteWriter to = _budget.NewBuffer(_text.Length + RoomForEdits);
+        if (_children is null && _picked is null) { return _text; }
+        ByteWriter to = (buffer ?? _budget.NewBuffer)(_text.Length + RoomForEdits);
         Write(to, null, 0);
         return to.WrittenMemory;
     }
@@ -82,6 +86,7 @@ internal sealed class JsonItem
     public JsonItem? Member(ReadOnlySpan<byte> name)
     {
         if (Kind != JsonValueKind.Object) { return null; }
+        if (MayScan()) { return Pick(name, index: -1) is { IsRemoved: false } found ? found : null; }
         _budget.Spend((long)Children.Count * (2 + (name.Length / 16)));
         foreach (JsonItem member in Children)
         {
@@ -89,6 +94,41 @@ internal sealed class JsonItem
         }
 
         return null;
+    }
+
+    /// <summary>Returns the element of an array, or null. The index is as in <see cref="JsonStep.Clamp"/>.</summary>
+    public JsonItem? Element(long index)
+    {
+        if (Kind != JsonValueKind.Array) { return null; }
+        if (index >= 0 && MayScan()) { return Pick(name: default, index); }
+        return JsonStep.Clamp(index, Children.Count) is var at && at < Children.Count ? Children[at] : null;
+    }
+
+    /// <summary>Returns the number of <see cref="Children"/>, if possible without taking the container apart.</summary>
+    public int CountChildren()
+    {
+        if (!IsContainer || !MayScan()) { return Children.Count; }
+        _budget.Skip(_text.Length);
+        int count = 0;
+        for (int at = 1; at < _text.Length - 1; count++) { NextChild(_text.Span, ref at); }
+        return count;
+    }
+
+    /// <summary>Appends elements to the text of an array. Returns false if that has been taken apart.</summary>
+    public bool TryAppend(List<JsonItem> values, Func<int, ByteWriter> buffer)
+    {
+        if (_picked is not null || !MayScan()) { return false; }
+        ByteWriter to = buffer(_text.Length + values.Sum(static value => 1 + value.ToText().Length));
+        Put(to, _text[..^1]);
+        foreach (JsonItem value in values)
+        {
+            if (to.Length > 1) { to.U8((byte)','); }
+            Put(to, value.ToText());
+        }
+
+        to.U8((byte)']');
+        _text = to.WrittenMemory;
+        return true;
     }
 
     /// <summary>Adds a member to an object.</summary>
@@ -136,16 +176,25 @@ internal sealed class JsonItem
     public void Write(ByteWriter to, JsonLayout? layout, int depth)
     {
         _budget.Step(layout is null ? 1 : 1 + depth);
-        if (!IsContainer || (_children is null && layout is null))
+        bool hasRemoved = _picked?.Exists(static one => one.Item.IsRemoved) == true;
+        if (!IsContainer || (_children is null && layout is null && !hasRemoved))
         {
-            Put(to, _text);
+            Index copied = 0;
+            for (int i = 0; i < _picked?.Count; copied = _picked[i++].Place.End)
+            {
+                Put(to, _text[copied.._picked[i].Place.Start]);
+                _picked[i].Item.Write(to, null, depth + 1);
+            }
+
+            Put(to, _text[copied..]);
             return;
         }
 
         to.U8(_text.Span[0]);
         int begin = to.Length;
-        foreach (JsonItem child in Children.Where(static child => !child.IsRemoved))
+        foreach (JsonItem child in Children)
         {
+            if (child.IsRemoved) { continue; }
             if (to.Length > begin) { to.U8((byte)','); }
             BreakLine(to, layout, depth + 1);
             if (Kind == JsonValueKind.Object)
@@ -178,31 +227,68 @@ internal sealed class JsonItem
 
     private void Put(ByteWriter to, ReadOnlyMemory<byte> bytes)
     {
-        _budget.Spend(bytes.Length);
+        _budget.Skip(bytes.Length);
         to.Raw(bytes.Span);
+    }
+
+    private bool MayScan() => _budget.SkipsText && _children is null && ++_scans <= MaxScans;
+
+    // Finds the child with a name or an index. It is the same item whenever it is found.
+    private JsonItem? Pick(ReadOnlySpan<byte> name, long index)
+    {
+        ReadOnlySpan<byte> text = _text.Span;
+        for (int at = 1; at < text.Length - 1; index--)
+        {
+            (Range named, Range place) = NextChild(text, ref at);
+            if (name.IsEmpty ? index != 0 : !text[named].SequenceEqual(name)) { continue; }
+            _budget.Skip(at);
+            return PickAt(named, place);
+        }
+
+        _budget.Skip(text.Length);
+        return null;
+    }
+
+    private JsonItem PickAt(Range name, Range place)
+    {
+        int after = (_picked ??= []).FindLastIndex(one => one.Place.Start.Value <= place.Start.Value) + 1;
+        if (after > 0 && _picked[after - 1].Place.Equals(place)) { return _picked[after - 1].Item; }
+        _picked.Insert(after, (place, NewChild(name, place)));
+        return _picked[after].Item;
     }
 
     private List<JsonItem> Split()
     {
-        _budget.Spend(_text.Length);
+        _budget.Skip(_text.Length);
         var children = new List<JsonItem>();
-        ReadOnlyMemory<byte> name = default;
-        Utf8JsonReader reader = JsonText.Open(_text.Span);
-        reader.Read();
-        while (reader.Read() && reader.CurrentDepth > 0)
+        ReadOnlySpan<byte> text = _text.Span;
+        for (int at = 1, next = 0; at < text.Length - 1;)
         {
-            int start = (int)reader.TokenStartIndex;
-            if (reader.TokenType == JsonTokenType.PropertyName)
-            {
-                name = _text.Slice(start, reader.ValueSpan.Length + 2);
-                continue;
-            }
-
-            reader.Skip();
-            children.Add(new JsonItem(_text[start..(int)reader.BytesConsumed], _budget) { Name = name, Parent = this });
+            (Range named, Range place) = NextChild(text, ref at);
+            bool isPicked = next < _picked?.Count && _picked[next].Place.Equals(place);
+            children.Add(isPicked ? _picked![next++].Item : NewChild(named, place));
         }
 
+        _picked = null;
         return children;
+    }
+
+    private JsonItem NewChild(Range name, Range place) =>
+        new(_text[place], _budget) { Name = _text[name], Parent = this };
+
+    // Moves beyond a child of a container, and the comma or bracket that follows it.
+    private static (Range Name, Range Place) NextChild(ReadOnlySpan<byte> container, ref int at)
+    {
+        Range name = default;
+        if (container[0] == '{')
+        {
+            name = at..(at += JsonScan.LengthOf(container[at..]));
+            at++;
+        }
+
+        Range place = at..(at += JsonScan.LengthOf(container[at..]));
+        at++;
+        return (name, place);
     }
 }
 

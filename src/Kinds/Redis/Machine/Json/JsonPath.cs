@@ -19,7 +19,8 @@ internal sealed record JsonStep(
         new((item, _) => item.Member(name.Span) is { } member ? [member] : [], IsStatic: true, name);
 
     /// <summary>Selects an element. As in Redis, an index before the start selects the first one.</summary>
-    public static JsonStep Element(long index) => Slice(index, long.MaxValue, int.MaxValue) with { IsStatic = true };
+    public static JsonStep Element(long index) =>
+        new((item, _) => item.Element(index) is { } element ? [element] : [], IsStatic: true);
 
     public static JsonStep Slice(long start, long end, int stride) => new((item, _) => Slice(item, start, end, stride));
 

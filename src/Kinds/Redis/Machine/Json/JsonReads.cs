@@ -63,7 +63,7 @@ internal static class JsonReads
             call.Data.Begin();
             Entry entry = call.Open(i);
             JsonItem? root = entry.Head.Type == KeyType.Json ? json.Load(entry) : null;
-            json.Budget.Spend(root?.ToText().Length ?? 0);
+            json.Budget.Skip(root?.ToText().Length ?? 0);
             ReadOnlyMemory<byte>? text = root is null ? null : Find(json, root, path, path.IsSingle)?.ToText();
             call.Data.Memory.Working = before;
             texts.Add(text is { } found ? call.Data.Memory.Copy(found.Span) : null);
@@ -113,11 +113,11 @@ internal static class JsonReads
 
     public static void ArrayLength(JsonCall json) => Inspect(
         json, json.Open(), JsonValueKind.Array, NoPath, JsonRefusalException.NoPathOr("not an array"),
-        item => json.Reply.Integer(item.Children.Count));
+        item => json.Reply.Integer(item.CountChildren()));
 
     public static void ObjectLength(JsonCall json) => Inspect(
         json, json.Open(), JsonValueKind.Object, noMatch: null, JsonRefusalException.Expected("object"),
-        item => json.Reply.Integer(item.Children.Count));
+        item => json.Reply.Integer(item.CountChildren()));
 
     public static void ObjectKeys(JsonCall json) => Inspect(
         json, json.Open(), JsonValueKind.Object, noMatch: null, JsonRefusalException.NoPathOr("not an object"), item =>

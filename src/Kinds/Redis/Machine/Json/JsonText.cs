@@ -48,9 +48,7 @@ internal static class JsonText
     public static void CheckLimits(ReadOnlySpan<byte> text)
     {
         CheckSize(text.Length);
-        if (text.Count((byte)'[') + text.Count((byte)'{') <= MaxDepth) { return; }
-        Utf8JsonReader reader = Open(text);
-        while (reader.Read()) { CheckDepth(ref reader); }
+        if (JsonScan.DepthOf(text) > MaxDepth) { throw new JsonRefusalException(JsonRefusalException.TooDeep); }
     }
 
     /// <summary>Throws if a document of this size cannot be stored.</summary>

@@ -11,9 +11,16 @@ internal sealed class WorkBudget(Dataset? data)
 {
     private const long MaxWork = 512L * 1024 * 1024;
     private const int WorkPerStep = 32;
+    private const int SkippedBytesPerUnit = 4;
     private const int WorkPerPacerUnit = 256;
 
     private long _work;
+
+    /// <summary>True if JSON commands find a member without the others, and count copied bytes as cheap.</summary>
+    public bool SkipsText { get; } = data?.Level >= FeatureLevel.SixthRelease;
+
+    /// <summary>Counts bytes that are copied or skipped, and not parsed.</summary>
+    public void Skip(long bytes) => Spend(SkipsText ? bytes / SkippedBytesPerUnit : bytes);
 
     /// <summary>Counts work.</summary>
     public void Spend(long work)
@@ -44,5 +51,13 @@ internal sealed class WorkBudget(Dataset? data)
     {
         Take(capacity + CommandMemory.ElementOverhead);
         return new ByteWriter(capacity) { BeforeGrowth = size => Take(size) };
+    }
+
+    /// <summary>Returns such a buffer in an array of the caller, if that has exactly this capacity.</summary>
+    public ByteWriter NewBuffer(int capacity, byte[] array)
+    {
+        if (array.Length != capacity) { return NewBuffer(capacity); }
+        Take(capacity + CommandMemory.ElementOverhead);
+        return new ByteWriter(array) { BeforeGrowth = size => Take(size) };
     }
 }

@@ -62,7 +62,7 @@ internal sealed record RdbModule(KeyType Type, ReadOnlyMemory<byte> Body, List<R
         {
             RdbOutput.Length(to, TextJson);
             to.U8((byte)Tag.String);
-            RdbOutput.String(to, entry.Body);
+            RdbOutput.String(to, JsonPages.Read(data, entry, static length => ByteArrays.Allocate(length)).Span);
             to.U8((byte)Tag.End);
             yield break;
         }
@@ -99,7 +99,7 @@ internal sealed record RdbModule(KeyType Type, ReadOnlyMemory<byte> Body, List<R
     {
         if (Type == KeyType.Json)
         {
-            JsonCall.Store(data, entry, Body.Span);
+            JsonPages.Store(data, entry, Body.Span);
             return;
         }
 

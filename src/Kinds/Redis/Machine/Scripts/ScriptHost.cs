@@ -192,10 +192,9 @@ internal sealed class ScriptHost
     }
 
     /// <summary>Runs the code of a library, and then one of its functions.</summary>
-    public void RunWithLibrary(
-        Call call, string hash, ReadOnlyMemory<byte> library, string name, bool isReadOnly, Range keys)
+    public void RunWithLibrary(Call call, ReadOnlyMemory<byte> library, string name, bool isReadOnly, Range keys)
     {
-        if (ChunkOf("function " + hash, library) is not { } chunk)
+        if (ChunkOf(library) is not { } chunk)
         {
             call.RefuseAtLimit("ERR the library of this function is too complex to be called");
             return;
@@ -308,8 +307,9 @@ internal sealed class ScriptHost
     }
 
     // A library with a last line that calls the function which is wanted.
-    private LuaChunk? ChunkOf(string key, ReadOnlyMemory<byte> library)
+    private LuaChunk? ChunkOf(ReadOnlyMemory<byte> library)
     {
+        string key = "function " + ScriptBook.HashOf(library.Span);
         if (Compiled.Find(key) is { } known) { return known.Chunk; }
         ReadOnlyMemory<byte> body = library[library.Span.IndexOf((byte)'\n')..];
         LuaChunk? chunk = LuaChunk.Compile((byte[])[.. body.Span, .. "\nreturn redis.called_function()(KEYS, ARGV)"u8], "@user_function", out _)

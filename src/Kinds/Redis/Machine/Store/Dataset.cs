@@ -315,7 +315,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     /// <summary>Writes a key's record. A collection without elements is removed, unless it is a stream.</summary>
     /// <param name="entry">With its new head.</param>
     /// <param name="body">What is behind the head. Unless it is detached, it may be memory of the store.</param>
-    /// <param name="maxInlineBytes">A longer string or document becomes a <see cref="DetachedValue"/>.</param>
+    /// <param name="maxInlineBytes">A longer string becomes a <see cref="DetachedValue"/>.</param>
     public void Save(Entry entry, ReadOnlySpan<byte> body, int maxInlineBytes = DetachedValue.MaxInlineBytes)
     {
         if (entry.Head.IsCollection && entry.Head.Type != KeyType.Stream && entry.Head.Count == 0)
@@ -534,12 +534,17 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         return _otherRow.Written;
     }
 
-    // A body that gets its own row is copied first, because the store may not be given its own memory.
+    // A large body moves to rows of its own. It is copied for that, because a write invalidates the store's memory.
     private void SaveAgain(Entry from, Entry to)
     {
+        const int MaxBytes = DetachedValue.MaxRewrittenBytes;
         ReadOnlySpan<byte> body = from.Body;
-        bool moves = DetachedValue.IsDue(this, to, body.Length, DetachedValue.MaxRewrittenBytes);
-        Save(to, moves ? ByteArrays.Copy(body) : body, DetachedValue.MaxRewrittenBytes);
+        if (DetachedValue.IsDue(this, to, body.Length, MaxBytes)) { Save(to, ByteArrays.Copy(body), MaxBytes); }
+        else if (to.Head is { Type: KeyType.Json, Rows: 0 } && JsonPages.AreDue(this, to, body.Length))
+        {
+            JsonPages.Store(this, to, ByteArrays.Copy(body));
+        }
+        else { Save(to, body); }
     }
 
     private void DeleteRows(in KeyHead old)

@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Redis.Machine;
 
 /// <summary>
-/// Keeps a large string or JSON document in a single row of its own, so that a command which changes only the key's
-/// record does not write the value again. The record has the value's length in <see cref="KeyHead.Count"/>.
+/// Keeps a large string in a single row of its own, so that a command which changes only the key's record does not
+/// write the value again. The record has the string's length in <see cref="KeyHead.Count"/>.
 /// </summary>
 internal static class DetachedValue
 {
@@ -14,12 +14,12 @@ internal static class DetachedValue
     /// <summary>A longer value is detached when only the expiry or the name of its key changes.</summary>
     public const int MaxRewrittenBytes = 4 * 1024;
 
-    private const byte Kind = (byte)'w';
+    private const byte Kind = (byte)'a';
 
     /// <summary>True if a body that is about to be saved is a whole value, and should get its own row.</summary>
     public static bool IsDue(Dataset data, Entry entry, int length, int maxInlineBytes) =>
         length > MaxRewrittenBytes && (length > maxInlineBytes || entry.Stored.IsDetached)
-        && entry.Head is { Type: KeyType.String or KeyType.Json, Rows: 0 } && data.Level >= FeatureLevel.SixthRelease;
+        && entry.Head is { Type: KeyType.String, Rows: 0 } && data.Level >= FeatureLevel.SixthRelease;
 
     /// <summary>Writes the row, and names it in the key's head, which the caller saves.</summary>
     /// <param name="data">The dataset of the key.</param>
@@ -43,6 +43,7 @@ internal static class DetachedValue
     public static ReadOnlySpan<byte> Read(Dataset data, Entry entry)
     {
         bool isThere = data.Store.TryGet(data.ElementsRow(entry.Head.Rows, Kind), out ReadOnlySpan<byte> value);
+        if (!isThere) { data.Draft?.StopIfVoid(); }
         Invariant.Holds(isThere, $"the row of a value of {entry.Head.Count} bytes is missing");
         data.Cost += value.Length;
         return value;

@@ -28,7 +28,8 @@ internal static class DumpedRows
 
     /// <summary>Returns the feature level that a well-formed row needs.</summary>
     public static int LevelOf(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
-        (row is [0x02, _, _, (byte)'k', ..] && KeyHead.Read(value, out _).IsDetached)
+        (row is [0x02, _, _, (byte)'k', ..]
+            && KeyHead.Read(value, out _) is { IsDetached: true } or { Type: KeyType.Json, Rows: not 0 })
         || FunctionBook.NamesHash(row, value) ? FeatureLevel.SixthRelease :
         OutboxFormat.IsRow(row) || IsOfStagedCopy(row, value) ? FeatureLevel.FifthRelease :
         row.SequenceEqual(StoreRows.Head) && StateHead.Read(value).Conversion is not null ? FeatureLevel.FifthRelease :

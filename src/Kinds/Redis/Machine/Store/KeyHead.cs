@@ -29,7 +29,7 @@ internal record struct KeyHead
     /// <summary>When the first field of a hash ends, by the same clock; 0: none does.</summary>
     public long FieldDeadline { get; set; }
 
-    /// <summary>Elements of a collection, or bytes of a chunked or detached value.</summary>
+    /// <summary>Elements of a collection, or bytes of a chunked or detached string.</summary>
     public long Count { get; set; }
 
     /// <summary>Number under which its elements have rows of their own; 0: all is in the body. Never used for another key, nor for this one anew.</summary>
@@ -41,8 +41,8 @@ internal record struct KeyHead
     /// <summary>True if it is one of an element count.</summary>
     public readonly bool IsCollection => Type != KeyType.String;
 
-    /// <summary>True for a <see cref="DetachedValue"/>. Its types have no other use for the flag.</summary>
-    public readonly bool IsDetached => HasGrown && Rows != 0 && Type is KeyType.String or KeyType.Json;
+    /// <summary>True for a <see cref="DetachedValue"/>. Strings have no other use for <see cref="HasGrown"/>.</summary>
+    public readonly bool IsDetached => Type == KeyType.String && Rows != 0 && HasGrown;
 
     /// <summary>True for a string that is stored in chunks.</summary>
     public readonly bool IsChunked => Type == KeyType.String && Rows != 0 && !HasGrown;

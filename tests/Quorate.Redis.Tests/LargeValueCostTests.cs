@@ -1,0 +1,192 @@
+using System.Text;
+using Quorate.Core;
+using Quorate.Redis.Machine;
+using Xunit;
+
+namespace Quorate.Redis.Tests;
+
+/// <summary>Counts what small commands cost beside large strings, documents, scripts and libraries.</summary>
+public sealed class LargeValueCostTests
+{
+    private const int Before = FeatureLevel.SixthRelease - 1;
+    private const int Little = 1024;
+
+    private static readonly string Page = string.Concat(Enumerable.Range(0, 20_000).Select(static i => $"{i}."));
+
+    private static readonly string Document = $$"""{"visits":0,"items":[{{string.Join(
+        ',', Enumerable.Range(0, 10_000).Select(static i => $$"""{"id":{{i}},"name":"item {{i}}"}"""))}}],"last":"a"}""";
+
+    private readonly StructuresHarness _redis = new();
+
+    [Theory]
+    [InlineData("EXPIRE k 100", "k")]
+    [InlineData("PERSIST k", "k")]
+    [InlineData("TTL k", "k")]
+    [InlineData("EXISTS k", "k")]
+    [InlineData("TYPE k", "k")]
+    [InlineData("STRLEN k", "k")]
+    [InlineData("OBJECT ENCODING k", "k")]
+    [InlineData("MEMORY USAGE k", "k")]
+    [InlineData("RENAME k other", "other")]
+    [InlineData("SET k small", null)]
+    [InlineData("DEL k", null)]
+    public void A_command_about_the_key_does_not_touch_its_value(string command, string? holder)
+    {
+        _redis.Do("SET", "k", Page, "EX", "1000");
+        Assert.InRange(Cost(command).Moved, 1, Little);
+        _redis.Restart();
+        if (holder is not null) { Assert.Equal($"${Page.Length} {Page}", _redis.Read($"GET {holder}")); }
+        else { Assert.DoesNotContain(_redis.Store.Records, static row => StoreRows.RowsIn(row.Key) is not null); }
+    }
+
+    [Theory]
+    [InlineData(Before, 100_000)]
+    [InlineData(FeatureLevel.Newest, 5000)]
+    public void A_string_in_its_record_is_moved_by_its_first_expiry(int level, int length)
+    {
+        _redis.Level = level;
+        _redis.Do("SET", "k", Page[..length]);
+        Assert.Equal(2, _redis.Store.Count); // The key, and the record of the shard.
+        _redis.Level = FeatureLevel.Newest;
+        _redis.Do("EXPIRE k 100");
+        Assert.InRange(Cost("EXPIRE k 200").Moved, 1, Little);
+        Assert.InRange(Cost("GETEX k EX 300").Moved, length, length + Little);
+        Assert.Equal($":{length + 1}", _redis.Do("APPEND k x"));
+        Assert.Equal($"${length + 1} {Page[..length]}x", _redis.Do("GET k"));
+    }
+
+    [Fact]
+    public void A_cache_forgets_the_size_of_a_deleted_value()
+    {
+        _redis.Do("CONFIG SET maxmemory 100mb");
+        _redis.Do("SET k small");
+        (long used, int rows) = (MemoryLimit.Read(_redis.Store)!.Used, _redis.Store.Count);
+        _redis.Do("SET", "k", Page);
+        _redis.Do("SET", "k", Page[..50_000]);
+        Assert.InRange(MemoryLimit.Read(_redis.Store)!.Used - used, 50_000, 50_100);
+        _redis.Do("SET k small");
+        Assert.Equal((used, rows), (MemoryLimit.Read(_redis.Store)!.Used, _redis.Store.Count));
+    }
+
+    [Theory]
+    [InlineData("JSON.NUMINCRBY k $.visits 1000")]
+    [InlineData("JSON.NUMINCRBY k $.items[5000].id 1000000")]
+    [InlineData("JSON.STRAPPEND k $.last \"b\"")]
+    [InlineData("JSON.SET k $.items[7] {\"id\":[]}")]
+    [InlineData("JSON.SET k $.new 1")]
+    [InlineData("JSON.DEL k $.items[9000].name")]
+    [InlineData("JSON.ARRAPPEND k $.items {}")]
+    [InlineData("JSON.GET k $.items[9999]")]
+    [InlineData("JSON.ARRLEN k $.items")]
+    public void A_small_edit_writes_one_page_and_does_not_take_the_document_apart(string command)
+    {
+        _redis.Do("JSON.SET", "k", "$", Document);
+        _redis.Do("JSON.ARRAPPEND k $.items 1"); // This fills the pool of buffers.
+        (long moved, long allocated) = Cost(command);
+        Assert.InRange(moved - Document.Length, 0, 10 * 1024);
+
+        // The checked store returns copies.
+        Assert.InRange(allocated - Document.Length, 0, 50 * 1024);
+        Assert.InRange(Cost("EXPIRE k 100").Moved, 1, 2 * Little);
+    }
+
+    // The earlier feature level stores a document in one row, and takes its containers apart.
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Edits_of_pages_have_the_same_results_as_those_of_whole_documents(ulong seed)
+    {
+        var random = new Prng(seed);
+        var whole = new StructuresHarness { Level = Before };
+        Both("JSON.SET", "k", "$", """{"a":[],"b":{},"c":[1]}""");
+        for (int i = 0; i < 400; i++)
+        {
+            string array = random.Chance(1, 2) ? "$.a" : "$.c";
+            string path = random.Chance(1, 2) ? $"{array}[{random.Below(12) - 2}]" : $"$.b.m{random.Below(8)}";
+            Both(random.Below(12) switch
+            {
+                < 3 => ["JSON.SET", "k", path, Value()],
+                < 5 => ["JSON.ARRAPPEND", "k", array, Value(), Value()],
+                5 => ["JSON.ARRPOP", "k", array, $"{random.Below(4) - 1}"],
+                6 => ["JSON.DEL", "k", random.Chance(1, 2) ? path : $"{array}[3,0,3,1]"],
+                7 => ["JSON.NUMINCRBY", "k", random.Chance(1, 2) ? $"{path}.n" : $"{array}[5,1,1,0,2,5].n", "995"],
+                8 => ["JSON.MERGE", "k", "$.b", $$"""{"m1":null,"m{{random.Below(6) + 2}}":{{Value()}}}"""],
+                9 => ["JSON.GET", "k", path, $"{array}[?(@.n>5)].n"],
+                10 => ["JSON.MSET", "k", path, Value(), "k", "$.b.x", Value()],
+                _ => random.Chance(1, 4) ? ["JSON.CLEAR", "k", "$.*"] : ["JSON.ARRLEN", "k", "$.*"],
+            });
+            Both("JSON.GET", "k");
+            int length = _redis.LastReply.Length;
+            int[] pages = [.. _redis.Store.Records.Where(static row => StoreRows.RowsIn(row.Key) is not null)
+                .Select(static row => row.Value.Length)];
+            Assert.True(pages.Sum() <= length && pages.Length <= length / 2048, $"{pages.Length} pages at step {i}");
+        }
+
+        Both("DUMP", "k");
+
+        void Both(params string[] words) => Assert.Equal(whole.Do(words), _redis.Do(words));
+
+        string Value() => random.Below(4) switch
+        {
+            0 => $"{random.Below(1000)}",
+            1 => $$"""{"s":{{Text()}},"n":{{random.Below(10)}},"e":[[],{}]}""",
+            2 => $"[{Text()},[{Text()}]]",
+            _ => Text(),
+        };
+
+        string Text() => '"' + string.Concat(Enumerable.Range(0, random.Below(random.Chance(1, 4) ? 900 : 9)).Select(
+            _ => ((string[])["\\\"", "\\\\", "]", "{", "}", "[", ",", new('x', 40), "y"])[random.Below(9)])) + '"';
+    }
+
+    [Fact]
+    public void A_call_costs_no_more_beside_many_functions()
+    {
+        foreach ((string name, int count) in ((string, int)[])[("alone", 1), ("many", 500)])
+        {
+            _redis.Do("FUNCTION", "LOAD", $"#!lua name={name}\n" + string.Concat(Enumerable.Range(0, count).Select(
+                i => $"redis.register_function('{name}{i}', function(keys) return redis.call('INCR', keys[1]) end)\n")));
+        }
+
+        _redis.Restart();
+        AssertSameCost("FCALL alone0 1 counter", "FCALL many0 1 counter");
+    }
+
+    [Fact]
+    public void A_call_of_a_long_script_costs_no_more()
+    {
+        string small = _redis.Do("SCRIPT", "LOAD", "return 1")[^40..];
+        string large = _redis.Do("SCRIPT", "LOAD", $"return 1 -- {Page}")[^40..];
+        _redis.Restart();
+        AssertSameCost($"EVALSHA {small} 0", $"EVALSHA {large} 0");
+    }
+
+    [Fact]
+    public void Interpreters_share_their_compiled_scripts()
+    {
+        _redis.Do("SET k v");
+        var data = new Dataset(_redis.Store, StateHead.Read(_redis.Store)!);
+        var compiled = new CompiledScripts();
+        byte[] source = Encoding.ASCII.GetBytes("return 1");
+        Assert.Same(
+            new DraftScripts(compiled).For(data).Compile("hash", source, out _),
+            new DraftScripts(compiled).For(data).Compile("hash", source, out _));
+    }
+
+    private void AssertSameCost(string small, string large)
+    {
+        _redis.Do(small);
+        _redis.Do(large);
+        ((long Moved, long Allocated) one, (long Moved, long Allocated) other) = (Cost(small), Cost(large));
+        Assert.InRange(other.Moved, 1, one.Moved + Little);
+        Assert.InRange(other.Allocated, 1, one.Allocated + Little);
+    }
+
+    private (long Moved, long Allocated) Cost(string command)
+    {
+        (long moved, long allocated) = (_redis.Store.BytesMoved, GC.GetAllocatedBytesForCurrentThread());
+        string reply = _redis.Do(command);
+        (moved, allocated) = (_redis.Store.BytesMoved - moved, GC.GetAllocatedBytesForCurrentThread() - allocated);
+        Assert.DoesNotMatch("^-", reply);
+        return (moved, allocated);
+    }
+}
