@@ -106,6 +106,26 @@ public sealed class RemoteCostTests
         AssertCost(8, 2000);
     }
 
+    [Fact]
+    public async Task Large_strings_and_documents_are_fetched_changed_and_renamed()
+    {
+        string text = string.Join(',', Enumerable.Range(0, Elements));
+        await _near.Do($"SET a {text}");
+        Assert.EndsWith($":1 ${text.Length} {text} :1", await TogetherAsync("EXPIRE a 100", "GET a"));
+        await TogetherAsync($"SET a x{text}", "RENAME a c");
+        Assert.Equal($"${text.Length + 1} x{text}", await _near.Do("GET c"));
+
+        await _near.Do($"JSON.SET a $ [{text}]");
+        _node.Answered.Clear();
+        Assert.Contains(" [10001] ", await TogetherAsync("JSON.NUMINCRBY a $[10000] 1"));
+        AssertCost(questions: 4, kibibytes: 160);
+        await TogetherAsync("JSON.NUMINCRBY a $[10000] -1", "RENAME a c");
+        Assert.Equal($"${text.Length + 2} [{text}]", await _near.Do("JSON.GET c"));
+
+        async Task<string> TogetherAsync(params string[] lines) =>
+            await _far.DoTogether(["MULTI", .. lines, "INCR b", "EXEC"]);
+    }
+
     private static IEnumerable<string> Numbered(string text, int count) => Enumerable.Range(0, count)
         .Select(i => text.Replace("#", $"{i * (Elements / count)}", StringComparison.Ordinal));
 

@@ -1,5 +1,7 @@
 using System.Globalization;
+using System.Text;
 using Quorate.Fixtures;
+using Quorate.Redis.Machine;
 using Xunit;
 
 namespace Quorate.Server.Tests.Costs;
@@ -7,11 +9,15 @@ namespace Quorate.Server.Tests.Costs;
 /// <summary>
 /// A few keys in database 1. A unit has 20 keys, 20 deleted keys, a key and a hash field with a TTL in database 0,
 /// 5 more elements in each large collection, a subscriber, a client that waits for another list, and an idle worker.
+/// A string, a script and a library of functions grow with the number of units.
 /// </summary>
 internal sealed class RedisLoad(SimKindCluster cluster, KindSample kind) : CostLoad(cluster, kind)
 {
     // A worker sends its polls in advance, so it waits again after each entry.
     private const int PollsPerWorker = 10;
+    private const int UnitsPerReplacement = 33;
+
+    private string _scriptHash = "";
 
     public override IEnumerable<CostRequest> Requests =>
     [
@@ -29,6 +35,10 @@ internal sealed class RedisLoad(SimKindCluster cluster, KindSample kind) : CostL
         Row("XADD for one of many idle workers", "XADD jobs * job 1"),
         Row("PUBLISH", "PUBLISH own message"),
         Row("MULTI, INCR, EXEC", "MULTI", "INCR number", "EXEC"),
+        Row("EXPIRE, STRLEN, PERSIST of a large string", "EXPIRE page 3600", "STRLEN page", "PERSIST page"),
+        Row("RENAME of a large string", "RENAME page moved", "RENAME moved page"),
+        new("EVALSHA of a long script", () => RunAsync($"EVALSHA {_scriptHash} 0")),
+        Row("FCALL beside many functions", "FCALL f0 0"),
     ];
 
     public override async Task PrepareAsync()
@@ -51,6 +61,7 @@ internal sealed class RedisLoad(SimKindCluster cluster, KindSample kind) : CostL
             $"ZADD sorted {Words(5, i => $"{unit} member-{unit}-{i}")}",
             $"SADD set {Words(5, i => $"member-{unit}-{i}")}");
         await RunAsync([.. Times(5, static _ => "XADD stream * field value")]);
+        if (unit % UnitsPerReplacement == 0) { await ReplaceLargeValuesAsync(unit + 1); }
         await Connect().SendAsync(Bytes($"SUBSCRIBE channel-{unit}"));
         await Connect().SendAsync(Bytes("SELECT 1", $"BLPOP empty-{unit} 0"));
         string poll = $"XREADGROUP GROUP workers worker-{unit} COUNT 1 BLOCK 0 STREAMS jobs >";
@@ -64,10 +75,26 @@ internal sealed class RedisLoad(SimKindCluster cluster, KindSample kind) : CostL
 
     private CostRequest Row(string name, params string[] commands) => new(name, () => RunAsync(commands));
 
+    private async Task ReplaceLargeValuesAsync(int units)
+    {
+        string script = "return 1 --" + new string('x', 1000 * units);
+        string functions = Words(5 * units, static i => $"redis.register_function('f{i}', function() return 1 end)");
+        _scriptHash = RedisPart.HashOfScript(Encoding.ASCII.GetBytes(script));
+        await RunAsync($"SET page {new string('x', 20_000 + (2000 * units))}");
+        await Client.SendAsync(RedisSample.Command(["SCRIPT", "LOAD", script]));
+        await Client.SendAsync(RedisSample.Command(["FUNCTION", "LOAD", "REPLACE", $"#!lua name=all\n{functions}"]));
+        await ReadAsync(2);
+    }
+
     private async Task RunAsync(params string[] commands)
     {
         await Client.SendAsync(Bytes(commands));
-        for (int replies = commands.Length; replies > 0; replies--)
+        await ReadAsync(commands.Length);
+    }
+
+    private async Task ReadAsync(int replies)
+    {
+        for (; replies > 0; replies--)
         {
             string line = await Client.ReadLineAsync();
             Assert.False(line.StartsWith('-'), line);
