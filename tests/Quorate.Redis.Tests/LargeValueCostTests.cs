@@ -55,6 +55,37 @@ public sealed class LargeValueCostTests
         Assert.Equal($"${length + 1} {Page[..length]}x", _redis.Do("GET k"));
     }
 
+    // The parts of transactions follow an earlier level.
+    [Fact]
+    public void Commands_of_an_earlier_level_keep_the_rows_that_they_find()
+    {
+        _redis.Do("SET", "page", Page);
+        _redis.Do("JSON.SET", "k", "$", Document);
+        _redis.Level = FeatureLevel.ScriptCommands;
+        _redis.Do("SET", "page", Page[1..]);
+        Assert.InRange(Cost("EXPIRE page 100").Moved, 1, Little);
+        Assert.InRange(Cost("JSON.NUMINCRBY k $.visits 1").Moved - Document.Length, 0, 10 * 1024);
+        Assert.Equal("$3 [1]", _redis.Do("JSON.GET k $.visits"));
+    }
+
+    [Fact]
+    public void A_backup_with_the_new_rows_needs_their_level()
+    {
+        foreach (string[] command in (string[][])[["SET", "k", Page], ["JSON.SET", "k", "$", Document],
+            ["FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() end)"]])
+        {
+            Assert.InRange(LevelAfter(command, Before), FeatureLevel.First, Before);
+            Assert.Equal(FeatureLevel.SixthRelease, LevelAfter(command, FeatureLevel.SixthRelease));
+        }
+
+        static int LevelAfter(string[] command, int level)
+        {
+            var redis = new StructuresHarness { Level = level };
+            redis.Do(command);
+            return redis.Store.Records.Max(static row => DumpedRows.LevelOf(row.Key, row.Value));
+        }
+    }
+
     [Fact]
     public void A_cache_forgets_the_size_of_a_deleted_value()
     {

@@ -118,7 +118,7 @@ public sealed class RemoteCostTests
         await _near.Do($"JSON.SET a $ [{text}]");
         _node.Answered.Clear();
         Assert.Contains(" [10001] ", await TogetherAsync("JSON.NUMINCRBY a $[10000] 1"));
-        AssertCost(questions: 4, kibibytes: 160);
+        AssertCost(questions: 4, kibibytes: 2 * text.Length / 1024);
         await TogetherAsync("JSON.NUMINCRBY a $[10000] -1", "RENAME a c");
         Assert.Equal($"${text.Length + 2} [{text}]", await _near.Do("JSON.GET c"));
 

@@ -13,8 +13,10 @@ internal static class JsonPages
     private const int MinPageBytes = MaxPageBytes / 4;
 
     /// <summary>True if a text of this length is stored in pages.</summary>
-    public static bool AreDue(Dataset data, Entry entry, int length) =>
-        length > (entry.Head.Rows == 0 ? MaxPageBytes : MinPageBytes) && data.Level >= FeatureLevel.SixthRelease;
+    /// <remarks>A transaction's part follows an earlier level, and keeps the pages that it finds.</remarks>
+    public static bool AreDue(Dataset data, Entry entry, int length) => entry.Head.Rows != 0
+        ? length > MinPageBytes
+        : length > MaxPageBytes && data.Level >= FeatureLevel.SixthRelease;
 
     /// <summary>Copies the text of a document.</summary>
     /// <param name="data">The dataset of the key.</param>

@@ -17,9 +17,10 @@ internal static class DetachedValue
     private const byte Kind = (byte)'a';
 
     /// <summary>True if a body that is about to be saved is a whole value, and should get its own row.</summary>
+    /// <remarks>A transaction's part follows an earlier level, and keeps the row that it finds.</remarks>
     public static bool IsDue(Dataset data, Entry entry, int length, int maxInlineBytes) =>
-        length > MaxRewrittenBytes && (length > maxInlineBytes || entry.Stored.IsDetached)
-        && entry.Head is { Type: KeyType.String, Rows: 0 } && data.Level >= FeatureLevel.SixthRelease;
+        length > MaxRewrittenBytes && entry.Head is { Type: KeyType.String, Rows: 0 }
+        && (entry.Stored.IsDetached || (length > maxInlineBytes && data.Level >= FeatureLevel.SixthRelease));
 
     /// <summary>Writes the row, and names it in the key's head, which the caller saves.</summary>
     /// <param name="data">The dataset of the key.</param>
