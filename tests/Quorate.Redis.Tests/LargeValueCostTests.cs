@@ -107,7 +107,7 @@ public sealed class LargeValueCostTests
     [InlineData("JSON.SET k $.new 1")]
     [InlineData("JSON.DEL k $.items[9000].name")]
     [InlineData("JSON.ARRAPPEND k $.items {}")]
-    [InlineData("JSON.GET k $.items[9999]")]
+    [InlineData("JSON.GET k $.items[-1]")]
     [InlineData("JSON.ARRLEN k $.items")]
     public void A_small_edit_writes_one_page_and_does_not_take_the_document_apart(string command)
     {
@@ -150,7 +150,7 @@ public sealed class LargeValueCostTests
             int length = _redis.LastReply.Length;
             int[] pages = [.. _redis.Store.Records.Where(static row => StoreRows.RowsIn(row.Key) is not null)
                 .Select(static row => row.Value.Length)];
-            Assert.True(pages.Sum() <= length && pages.Length <= length / 2048, $"{pages.Length} pages at step {i}");
+            Assert.True(pages.Sum() <= length && pages.Length <= length / 1024, $"{pages.Length} pages at step {i}");
         }
 
         Both("DUMP", "k");

@@ -100,7 +100,8 @@ internal sealed class JsonItem
     public JsonItem? Element(long index)
     {
         if (Kind != JsonValueKind.Array) { return null; }
-        if (index >= 0 && MayScan()) { return Pick(name: default, index); }
+        if (index < 0 && _budget.SkipsText) { index = JsonStep.Clamp(index, CountChildren()); }
+        if (MayScan()) { return Pick(name: default, index); }
         return JsonStep.Clamp(index, Children.Count) is var at && at < Children.Count ? Children[at] : null;
     }
 

@@ -9,14 +9,15 @@ namespace Quorate.Redis.Machine;
 /// </summary>
 internal static class JsonPages
 {
-    private const int MaxPageBytes = 8 * 1024;
+    private const int MaxInlineBytes = 8 * 1024;
+    private const int MaxPageBytes = 4 * 1024;
     private const int MinPageBytes = MaxPageBytes / 4;
 
     /// <summary>True if a text of this length is stored in pages.</summary>
     /// <remarks>A transaction's part follows an earlier level, and keeps the pages that it finds.</remarks>
     public static bool AreDue(Dataset data, Entry entry, int length) => entry.Head.Rows != 0
-        ? length > MinPageBytes
-        : length > MaxPageBytes && data.Level >= FeatureLevel.SixthRelease;
+        ? length > MaxPageBytes
+        : length > MaxInlineBytes && data.Level >= FeatureLevel.SixthRelease;
 
     /// <summary>Copies the text of a document.</summary>
     /// <param name="data">The dataset of the key.</param>
