@@ -13,8 +13,10 @@ public sealed class LargeValueCostTests
 
     private static readonly string Page = string.Concat(Enumerable.Range(0, 20_000).Select(static i => $"{i}."));
 
-    private static readonly string Document = $$"""{"visits":0,"items":[{{string.Join(
-        ',', Enumerable.Range(0, 10_000).Select(static i => $$"""{"id":{{i}},"name":"item {{i}}"}"""))}}],"last":"a"}""";
+    private static readonly string Items = string.Join(
+        ',', Enumerable.Range(0, 10_000).Select(static i => $$"""{"id":{{i}},"name":"item {{i}}"}"""));
+
+    private static readonly string Document = $$"""{"visits":0,"items":[{{Items}}],"last":"a"}""";
 
     private readonly StructuresHarness _redis = new();
 
@@ -175,7 +177,7 @@ public sealed class LargeValueCostTests
         foreach ((string name, int count) in ((string, int)[])[("alone", 1), ("many", 500)])
         {
             _redis.Do("FUNCTION", "LOAD", $"#!lua name={name}\n" + string.Concat(Enumerable.Range(0, count).Select(
-                i => $"redis.register_function('{name}{i}', function(keys) return redis.call('INCR', keys[1]) end)\n")));
+                i => $"redis.register_function('{name}{i}', function(k) return redis.call('INCR', k[1]) end)\n")));
         }
 
         _redis.Restart();

@@ -165,7 +165,11 @@ internal static class FunctionCommands
             if (!replaces && FunctionBook.Find(call.Data, library.Name) is not null) { return AlreadyExists(library.Name); }
             foreach (LibraryFunction function in library.Functions)
             {
-                if (FunctionBook.LibraryOf(call.Data, function.Name, out _) is { } other && libraries.TrueForAll(added => added.Name != other)) { return $"ERR Function {function.Name} already exists"; }
+                if (FunctionBook.LibraryOf(call.Data, function.Name, out _) is { } other
+                    && libraries.TrueForAll(added => added.Name != other))
+                {
+                    return $"ERR Function {function.Name} already exists";
+                }
             }
         }
 

@@ -90,7 +90,7 @@ internal sealed class JsonCall(Call call) : IDisposable
         entry);
 
     /// <summary>Returns a buffer for the text of a large value.</summary>
-    /// <remarks>Its growth is counted, so it has the same size on all members: a power of two, as in the pool.</remarks>
+    /// <remarks>Its growth is counted, so all members use the same size: a power of two, as in the pool.</remarks>
     public ByteWriter NewBuffer(int length)
     {
         if (length is < MinPooledBytes or > MaxPooledBytes) { return Budget.NewBuffer(length); }

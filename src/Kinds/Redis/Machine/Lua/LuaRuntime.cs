@@ -132,8 +132,9 @@ public sealed class LuaRuntime
     /// <param name="limits">Beyond these it is stopped, and no <c>pcall</c> helps.</param>
     /// <param name="seed">Of <c>math.random</c>.</param>
     /// <param name="globals">What it sees; null: all.</param>
-    public LuaResult Run(LuaChunk chunk, ReadOnlySpan<LuaValue> keys, ReadOnlySpan<LuaValue> arguments, LuaLimits limits, ulong seed, LuaTable? globals = null) =>
-        Run(chunk, keys, arguments, limits, seed, globals, kept: null);
+    public LuaResult Run(
+        LuaChunk chunk, ReadOnlySpan<LuaValue> keys, ReadOnlySpan<LuaValue> arguments, LuaLimits limits, ulong seed,
+        LuaTable? globals = null) => Run(chunk, keys, arguments, limits, seed, globals, kept: null);
 
     /// <summary>Runs a script that may use values of an earlier run.</summary>
     internal LuaResult Run(

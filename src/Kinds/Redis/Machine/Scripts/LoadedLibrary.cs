@@ -21,7 +21,7 @@ internal sealed class LoadedLibrary(List<(LibraryFunction Function, LuaValue Cal
     /// <summary>The bytes that the code has allocated.</summary>
     public required long Bytes { get; init; }
 
-    /// <summary>The values that the callbacks use. If null, there are no callbacks, and each call runs the code.</summary>
+    /// <summary>The values that the callbacks use. If null, none are kept, and each call runs the code.</summary>
     public required KeptValues? Values { get; init; }
 
     /// <summary>Returns the functions of a name in any case. A call runs the last one.</summary>

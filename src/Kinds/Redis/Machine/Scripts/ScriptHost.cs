@@ -260,7 +260,8 @@ internal sealed class ScriptHost
             return null;
         }
 
-        string? twice = found.GroupBy(static one => one.Function.Name).FirstOrDefault(static group => group.Count() > 1)?.Key;
+        string? twice = found.GroupBy(static one => one.Function.Name)
+            .FirstOrDefault(static group => group.Count() > 1)?.Key;
         string failed = IsLegacy ? "ERR Error registering functions:" : "ERR Error registering functions: ERR";
         error = found.Count == 0 ? "ERR No functions registered"
             : twice is not null ? $"{failed} Function already exists in the library"

@@ -44,7 +44,7 @@ internal sealed class Entry(Dataset data)
     public int StringLength => !IsThere ? 0 : _head.Rows != 0 ? (int)_head.Count
         : _length >= 0 ? _length : data.ReadBodyLength(this);
 
-    /// <summary>Opens the value of a string key. A chunked or detached string has an empty <see cref="Body"/>.</summary>
+    /// <summary>Opens the value of a string key. A string with rows has an empty <see cref="Body"/>.</summary>
     public StringValue AsString() => new(data, this);
 
     /// <summary>Begins anew with another key.</summary>
