@@ -21,6 +21,9 @@ public sealed class ByteWriter : IBufferWriter<byte>
     /// <param name="capacity">The initial size of the buffer in bytes. It doubles as needed.</param>
     public ByteWriter(int capacity = 256) => _buffer = ByteArrays.Allocate(Math.Max(16, capacity));
 
+    /// <summary>Creates an empty writer that begins with the caller's buffer.</summary>
+    public ByteWriter(byte[] buffer) => _buffer = buffer;
+
     /// <summary>The number of bytes written.</summary>
     public int Length { get; private set; }
 
