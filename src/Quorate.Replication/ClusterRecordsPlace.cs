@@ -3,33 +3,36 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>What a group knows of the records of members and keyspaces.</summary>
+/// <summary>Whether a group stores the member and keyspace records. See ClusterMove.md.</summary>
 internal enum ClusterRecordsState : byte
 {
-    /// <summary>They are here, and commands about them are taken.</summary>
+    /// <summary>This group stores the records, and accepts commands that change them.</summary>
     Kept = 0,
 
-    /// <summary>They are here and do not change any more: the cluster's own group takes them over.</summary>
+    /// <summary>This group stores the records read-only, while the cluster group takes them over.</summary>
     Frozen = 1,
 
-    /// <summary>The cluster's own group has them. What is here is never asked again.</summary>
+    /// <summary>The cluster group stores the records. This group's copy is never read again.</summary>
     Given = 2,
 
-    /// <summary>They will be here: this is the cluster's own group, and has not taken them over yet.</summary>
+    /// <summary>This is the cluster group, and it has not taken the records over yet.</summary>
     Awaited = 3,
 }
 
-/// <summary>Where a group believes the records of members and keyspaces to be; part of its state. Layout: format u8 (1) | state u8 | n varuint, n x (replica u64 | node u64).</summary>
-/// <param name="State">Here or elsewhere.</param>
-/// <param name="Heirs">The first voters of the group that takes them over; empty as long as none does.</param>
+/// <summary>
+/// A group's record of where the member and keyspace records are. It is part of the replicated state.
+/// Layout: format u8 (1) | state u8 | n varuint, n x (replica u64 | node u64).
+/// </summary>
+/// <param name="State">Whether this group stores the records.</param>
+/// <param name="Heirs">The initial voters of the cluster group; empty before the move begins.</param>
 internal sealed record ClusterRecordsPlace(ClusterRecordsState State, ImmutableArray<ReplicaPlace> Heirs)
 {
     private const byte Format = 1;
 
-    /// <summary>Of a group that was never told.</summary>
+    /// <summary>The value for a group whose store has no such record.</summary>
     public static ClusterRecordsPlace InitiallyOf(ShardId shard) => new(shard == ShardId.Cluster ? ClusterRecordsState.Awaited : ClusterRecordsState.Kept, []);
 
-    /// <summary>Reads what the group's store holds.</summary>
+    /// <summary>Reads the record from the group's store.</summary>
     public static ClusterRecordsPlace Read(ShardId shard, IStoreReader store)
     {
         if (!store.TryGet(HostRecords.ClusterKey, out ReadOnlySpan<byte> record)) { return InitiallyOf(shard); }
@@ -42,7 +45,7 @@ internal sealed record ClusterRecordsPlace(ClusterRecordsState State, ImmutableA
         return new(state, heirs.MoveToImmutable());
     }
 
-    /// <summary>Writes it.</summary>
+    /// <summary>Encodes the record.</summary>
     public void Write(ByteWriter record)
     {
         record.U8(Format);

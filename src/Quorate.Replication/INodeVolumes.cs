@@ -3,7 +3,7 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>This node's replica of a volume.</summary>
-/// <param name="Id">Its id. A volume that leaves the node and returns has a new id and an empty directory.</param>
+/// <param name="Id">The replica's id. A volume that returns to the node has a new id and an empty directory.</param>
 /// <param name="Directory">The directory of its files. The node creates and deletes it with the replica.</param>
 public sealed record VolumeReplica(ReplicaId Id, string Directory);
 
@@ -45,7 +45,7 @@ public readonly record struct MemberDisk(long TotalBytes, long FreeBytes, bool R
     private long Reserve => Math.Min(256L * 1024 * 1024, TotalBytes / 10);
 }
 
-/// <summary>What a node knows about volumes. Every member is quick and thread-safe. See Volumes.md.</summary>
+/// <summary>What a node knows about volumes. All calls are fast and thread-safe. See Volumes.md.</summary>
 public interface INodeVolumes
 {
     /// <summary>The data directory. A server refuses writes to it while the disk is nearly full.</summary>
@@ -75,7 +75,7 @@ public interface INodeVolumes
     /// </summary>
     ShardPlacements? PlacementsOf(ShardId volume);
 
-    /// <summary>The size by this node's replica, or else by a report that is some seconds old.</summary>
+    /// <summary>The size in this node's replica, or else in a report that is a few seconds old.</summary>
     VolumeSize SizeOf(ShardId volume);
 
     /// <summary>A member's disk; the default value until the member has reported it.</summary>
@@ -84,7 +84,7 @@ public interface INodeVolumes
     /// <summary>A member's zone; empty if it has none.</summary>
     string ZoneOf(NodeId member);
 
-    /// <summary>The gate of an index; null unless this node's replica of it stands by.</summary>
+    /// <summary>The gate of an index shard; null unless this node has a standby replica of it.</summary>
     ChunkGate? GateOf(ShardId index) => null;
 
     /// <summary>Tells the node how far the files of its standby replicas are behind.</summary>
@@ -93,8 +93,8 @@ public interface INodeVolumes
     {
     }
 
-    /// <summary>Keeps the replicas of each volume that may have files which its ledger has yet to record.</summary>
-    /// <param name="hasUnrecordedFiles">Says that of a volume. Any thread calls it.</param>
+    /// <summary>Prevents the removal of a volume's replicas while they may have files that its ledger lacks.</summary>
+    /// <param name="hasUnrecordedFiles">Returns true for such a volume. It is called on any thread.</param>
     void KeepReplicasWhile(Func<ShardId, bool> hasUnrecordedFiles)
     {
     }

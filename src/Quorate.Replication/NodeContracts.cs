@@ -6,59 +6,70 @@ using Quorate.Storage.Wal;
 
 namespace Quorate.Replication;
 
-/// <summary>A shard as it was created; the same on every node that creates it.</summary>
-/// <param name="Shard">Its id.</param>
-/// <param name="Machine">Id of its state machine in the catalog.</param>
-/// <param name="Voters">The first voters. Empty on a node that joins later: it learns the members from their leader.</param>
+/// <summary>A shard's configuration at its creation.</summary>
+/// <param name="Shard">The shard's id.</param>
+/// <param name="Machine">The catalog id of its state machine.</param>
+/// <param name="Voters">
+/// The initial voters. Empty on a node that joins later, which learns the membership from the leader.
+/// </param>
 public sealed record ShardDescriptor(ShardId Shard, int Machine, ImmutableArray<ReplicaPlace> Voters)
 {
-    /// <summary>The keys that it has, if its keyspace is spread over several. Default: all.</summary>
+    /// <summary>The shard's hash slots, if its keyspace is sharded. Default: all keys.</summary>
     public SlotRange Slots { get; init; }
 }
 
-/// <summary>Whose data a directory holds.</summary>
+/// <summary>The owner of a data directory.</summary>
 /// <param name="Cluster">The cluster.</param>
 /// <param name="Node">The node.</param>
-/// <param name="HasData">False: no more is there than its name. It was to join a cluster, and no leader has reached it yet.</param>
+/// <param name="HasData">
+/// False if the directory has no shard yet, because the node is joining and no leader has reached it.
+/// </param>
 public sealed record DirectoryOwner(ClusterId Cluster, NodeId Node, bool HasData);
 
-/// <summary>What a node is and how it behaves. Read once, when it starts.</summary>
+/// <summary>The configuration of a node. It is read once, at startup.</summary>
 public sealed record NodeConfig
 {
     /// <summary>The maximum of <see cref="Loops"/>.</summary>
     public const int MaxLoops = 32;
 
-    /// <summary>The cluster it belongs to.</summary>
+    /// <summary>The id of the node's cluster.</summary>
     public required ClusterId Cluster { get; init; }
 
-    /// <summary>Its id.</summary>
+    /// <summary>The node's id.</summary>
     public required NodeId Node { get; init; }
 
     /// <summary>Shards to create if the data directory does not hold them yet.</summary>
     public required ImmutableArray<ShardDescriptor> Bootstrap { get; init; }
 
-    /// <summary>Makes the state machine of a catalog id for a shard; null if this build does not know it. Any thread.</summary>
+    /// <summary>
+    /// Creates a shard's state machine from a catalog id; null if this build lacks that id. Any thread.
+    /// </summary>
     public required Func<ShardId, int, IStateMachine?> Machines { get; init; }
 
     /// <summary>
-    /// Catalog id of the machine for the cluster's own group, which takes over the records of members and keyspaces once all members know how. Default: 0, the first shard
-    /// keeps them.
+    /// The catalog id of the cluster group's state machine. That group takes over the member and keyspace records once
+    /// all members support it. Default: 0, the records stay in the first shard.
     /// </summary>
     public int ClusterMachine { get; init; }
 
     /// <summary>The number of loops, including the system loop. It may change at any start. Default: 1.</summary>
     public int Loops { get; init; } = 1;
 
-    /// <summary>The time for which a turn applies entries before it serves other shards. Default: 1,000.</summary>
+    /// <summary>The time for which a turn applies entries before it handles new input. Default: 1,000.</summary>
     public long TurnMicroseconds { get; init; } = 1000;
 
-    /// <summary>The bytes of other batches that one fsync takes beside the system shards'. Default: 2 MiB.</summary>
+    /// <summary>
+    /// The bytes of data shards that one fsync takes in addition to the system shards. Default: 2 MiB.
+    /// </summary>
     public long SyncBytes { get; init; } = 2 * 1024 * 1024;
 
     /// <summary>The uncommitted bytes of a keyspace with the default weight, on each loop. Default: 8 MiB.</summary>
     public long KeyspaceWindowBytes { get; init; } = 8 * 1024 * 1024;
 
-    /// <summary>Raft's timers, in ticks of <see cref="TickMilliseconds"/>, and limits. Default: 100 ms and 1 s, as in etcd.</summary>
+    /// <summary>
+    /// Raft's limits, and its timeouts in ticks. Default: a heartbeat of 100 ms and an election timeout of 1 s, as in
+    /// etcd.
+    /// </summary>
     public RaftOptions Raft { get; init; } = new() { HeartbeatTicks = 10, ElectionTicks = 100 };
 
     /// <summary>Sizes of the write-ahead log.</summary>
@@ -67,22 +78,28 @@ public sealed record NodeConfig
     /// <summary>Sizes of the engines.</summary>
     public EngineOptions Engine { get; init; } = new();
 
-    /// <summary>Bytes of blocks kept in memory, shared by all shards. Default: 64 MiB; our own choice: a write reads its key's last version.</summary>
+    /// <summary>
+    /// The size of the block cache, which all shards share. Writes use it too, because each reads its key's last
+    /// version. Default: 64 MiB.
+    /// </summary>
     public long BlockCacheBytes { get; init; } = 64L * 1024 * 1024;
 
-    /// <summary>Bytes for the memtables of all shards. Their logs get as many again. 0: no limit.</summary>
+    /// <summary>The memory budget for all memtables. The in-memory logs get the same amount. 0: no limit.</summary>
     public long WriteMemoryBytes { get; init; }
 
-    /// <summary>Bytes of tables a second that are read and checked in the background, of all shards together. Default: 0, none.</summary>
+    /// <summary>The rate at which the tables of all shards are scrubbed in the background. Default: 0, never.</summary>
     public long ScrubBytesPerSecond { get; init; }
 
-    /// <summary>Ticks from the end of one reading of all tables to the beginning of the next. Default: 360,000, an hour.</summary>
+    /// <summary>The ticks between the end of one scrub pass and the next. Default: 360,000 (one hour).</summary>
     public long ScrubTicks { get; init; } = 360_000;
 
-    /// <summary>Milliseconds of a tick. Default: 10; a tenth of a heartbeat, so that timeouts differ between nodes.</summary>
+    /// <summary>
+    /// The length of a tick. Default: 10, a tenth of a heartbeat interval, so that the randomized timeouts of nodes
+    /// differ.
+    /// </summary>
     public int TickMilliseconds { get; init; } = 10;
 
-    /// <summary>Ticks until a request is given up. Default: 700 (7 s), etcd's 5 s plus two election timeouts.</summary>
+    /// <summary>The timeout of a request. Default: 700 (7 s), etcd's 5 s plus two election timeouts.</summary>
     public int RequestTicks { get; init; } = 700;
 
     /// <summary>Ticks that an fsync of the log may take before the disk counts as stalled. Default: 500.</summary>
@@ -106,78 +123,95 @@ public sealed record NodeConfig
     /// </summary>
     public bool HandsOverWhileFull { get; init; } = true;
 
-    /// <summary>Most bytes of commands in one entry; a single larger command still goes alone. Default: 1 MiB.</summary>
+    /// <summary>
+    /// The maximum bytes of commands in one entry. A larger command gets its own entry. Default: 1 MiB.
+    /// </summary>
     public int MaxEntryBytes { get; init; } = 1024 * 1024;
 
     /// <summary>
-    /// Bytes of committed entries that are applied before the node looks what else there is to do. Default: 256 KiB, about a
-    /// millisecond's work, so that heartbeats are never late.
+    /// The bytes of committed entries that a replica applies before it yields to other work. Default: 256 KiB, about a
+    /// millisecond of work, so that heartbeats are not delayed.
     /// </summary>
     public long SliceBytes { get; init; } = 256 * 1024;
 
-    /// <summary>Most bytes of commands that wait on this node, per shard, before it refuses more. Default: 64 MiB.</summary>
+    /// <summary>
+    /// The maximum bytes of pending commands per shard. Further commands are refused. Default: 64 MiB.
+    /// </summary>
     public long MaxWaitingBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// Bytes a second that a leader proposes, per shard, when flushes or merges begin to fall behind; less the further they are,
-    /// down to an eighth. Default: 16 MiB; our own choice.
+    /// The bytes per second that a shard's leader proposes once flushes or compactions begin to fall behind. The rate
+    /// drops to an eighth as they fall further behind. Default: 16 MiB.
     /// </summary>
     public long SlowedWriteBytes { get; init; } = 16L * 1024 * 1024;
 
-    /// <summary>Most linearizable reads that wait on this node, per shard, before it refuses more. Default: 100,000.</summary>
+    /// <summary>The maximum number of pending reads per shard. Further reads are refused. Default: 100,000.</summary>
     public int MaxWaitingReads { get; init; } = 100_000;
 
     /// <summary>Bytes of flushed entries kept in the log, per shard, for followers that lag a little. Default: 16 MiB.</summary>
     public long LogRetainBytes { get; init; } = 16L * 1024 * 1024;
 
     /// <summary>
-    /// Bytes that the logs of all shards may have in memory while followers get snapshots: what they need behind
-    /// them is kept. A shard may keep <see cref="ShardCatchUpLogBytes"/> in any case. Default: 0, no more than that.
+    /// The total size that the in-memory logs may reach while they retain entries for followers that receive snapshots.
+    /// Each shard may always retain <see cref="ShardCatchUpLogBytes"/>. Default: 0, only that amount.
     /// </summary>
     public long CatchUpLogBytes { get; init; }
 
-    /// <summary>Eight times <see cref="LogRetainBytes"/>, but at most a set <see cref="CatchUpLogBytes"/>.</summary>
+    /// <summary>
+    /// Eight times <see cref="LogRetainBytes"/>, capped by <see cref="CatchUpLogBytes"/> if that is set.
+    /// </summary>
     internal long ShardCatchUpLogBytes =>
         CatchUpLogBytes > 0 ? Math.Min(8 * LogRetainBytes, CatchUpLogBytes) : 8 * LogRetainBytes;
 
-    /// <summary>Entries after which a shard is flushed though its memtable is not full, as etcd's --snapshot-count. Default: 100,000.</summary>
+    /// <summary>
+    /// The number of entries after which a shard is flushed even if its memtable is not full, like etcd's
+    /// --snapshot-count. Default: 100,000.
+    /// </summary>
     public int FlushEntries { get; init; } = 100_000;
 
-    /// <summary>Entries for which retried commands are recognized. Default: 10,000; some seconds of full load.</summary>
+    /// <summary>The deduplication window, in entries. Default: 10,000, a few seconds at full load.</summary>
     public int DedupeEntries { get; init; } = 10_000;
 
-    /// <summary>Ticks from the beginning of one comparison of a shard's replicas to that of the next. Default: 0, never.</summary>
+    /// <summary>The ticks between the starts of two consistency checks of a shard. Default: 0, never.</summary>
     public long CheckTicks { get; init; }
 
-    /// <summary>Ticks after which replicas are compared if the machine has forgotten something since they were. Default: 0, never.</summary>
+    /// <summary>
+    /// The interval between consistency checks if the state machine has discarded data since the last one. Default: 0,
+    /// never.
+    /// </summary>
     public long ForgottenCheckTicks { get; init; }
 
-    /// <summary>Whether each replica asks for a comparison once it has started. Default: false.</summary>
+    /// <summary>Whether each replica requests a consistency check after it starts. Default: false.</summary>
     public bool ChecksAtStart { get; init; }
 
     /// <summary>
-    /// Bytes of a state that a comparison reads in one tick. Default: 1 MiB, at most 100 MB a second: a part of what a disk gives,
-    /// and a millisecond's work, so that flushes and compactions are not held up.
+    /// The bytes that a consistency check reads per tick. Default: 1 MiB. That is about a millisecond of work and at
+    /// most 100 MB/s, which leaves disk bandwidth for flushes and compactions.
     /// </summary>
     public long CheckSliceBytes { get; init; } = 1024 * 1024;
 
-    /// <summary>How this node takes part in placing copies. Default: null, it does not: what it holds is nobody's concern but its own.</summary>
+    /// <summary>
+    /// The node's settings for replica placement. Default: null, it neither reports its load nor plans.
+    /// </summary>
     public PlacementConfig? Placement { get; init; }
 
-    /// <summary>Ticks that a group has to sleep until it closes its files, and gives back the memory that it can fill again. Default: 1,000 (10 s).</summary>
+    /// <summary>
+    /// The ticks of sleep after which a replica closes its files and releases its caches. Default: 1,000 (10 s).
+    /// </summary>
     public long RestTicks { get; init; } = 1_000;
 
     /// <summary>
-    /// Ticks between two looks for garbage in a shard's files; a fifth of it while the disk is nearly full. Default:
-    /// 1,000 (10 s).
+    /// The ticks between two checks for garbage in a shard's files, or a fifth of that while the disk is nearly full.
+    /// Default: 1,000 (10 s).
     /// </summary>
     public long GarbageTicks { get; init; } = 1_000;
 
-    /// <summary>Ticks that a group has to sleep until what only memory and the log have of it goes to files. Default: 60,000, ten minutes.</summary>
+    /// <summary>The ticks of sleep after which a replica flushes its memtable. Default: 60,000 (ten minutes).</summary>
     public long FlushAsleepTicks { get; init; } = 60_000;
 
     /// <summary>
-    /// Does pieces of work that know nothing of each other, and returns when all are done; what one of them throws is thrown again. Default: one after another. A host with threads may do some at once.
+    /// Runs independent actions, returns when all are done, and rethrows a failure. A host with threads may run them in
+    /// parallel. Default: sequentially.
     /// </summary>
     public Action<IReadOnlyList<Action>> Together { get; init; } = static works =>
     {
@@ -198,32 +232,32 @@ public sealed record NodeConfig
     /// </summary>
     public bool DefersQuarantine { get; init; }
 
-    /// <summary>For simulated runs. Default: null, as in production.</summary>
+    /// <summary>The simulator's fault injection. Default: null, as in production.</summary>
     public Buggify? Buggify { get; init; }
 
     /// <summary>True in simulations and tests, so that a late read of a payload fails. Default: false.</summary>
     public bool OverwritesFreedPayloads { get; init; }
 
     /// <summary>
-    /// For simulated runs, whose machines are there before they are members: the id of the next one to be added, never one that
-    /// was a member. Default: null, random ids.
+    /// For the simulator, whose nodes exist before they become members: returns the id of the next member to add, which
+    /// must never have been used. Default: null, ids are random.
     /// </summary>
     public Func<NodeId>? FreshNode { get; init; }
 
-    /// <summary>Bytes of one piece of a snapshot on the wire. Default: 256 KiB.</summary>
+    /// <summary>The size of a snapshot chunk on the wire. Default: 256 KiB.</summary>
     public int SnapshotChunkBytes { get; init; } = 256 * 1024;
 }
 
-/// <summary>What became of a request, as far as the client must know. Members tell each other the numbers: they never change.</summary>
+/// <summary>The outcome of a request. The numbers are sent between members, and must never change.</summary>
 public enum RequestOutcome
 {
-    /// <summary>Done: the command was applied, or the view may be read.</summary>
+    /// <summary>The command was applied, or the view may be read.</summary>
     Done,
 
     /// <summary>No leader was found in time. Nothing happened.</summary>
     NoLeader,
 
-    /// <summary>Too much is waiting already. Nothing happened.</summary>
+    /// <summary>Too many requests are pending. Nothing happened.</summary>
     TooBusy,
 
     /// <summary>The disk is nearly full. Nothing happened.</summary>
@@ -235,60 +269,77 @@ public enum RequestOutcome
     /// <summary>The node is stopping. Nothing happened.</summary>
     Stopping,
 
-    /// <summary>Time ran out, or the node stops, after the command was sent: it may have happened, or may happen yet.</summary>
+    /// <summary>
+    /// The request timed out or the node stopped after the command was sent. It may still take effect.
+    /// </summary>
     Unknown,
 
     /// <summary>The keyspace has reached its quota. Nothing happened.</summary>
     OverQuota,
 }
 
-/// <summary>By what a command is known in its shard's log: it takes effect once, however often it is sent, and by whichever member.</summary>
-/// <param name="Session">The run of the node that took it from its client.</param>
-/// <param name="Sequence">Its number there.</param>
-/// <param name="First">What that node knew to be committed when it took it: no earlier entry can hold it.</param>
+/// <summary>
+/// Identifies a command in its shard's log, so that it takes effect at most once, whichever members send it.
+/// </summary>
+/// <param name="Session">The run of the node that admitted the command.</param>
+/// <param name="Sequence">The command's number within that session.</param>
+/// <param name="First">That node's commit index at admission. Only a later entry can hold the command.</param>
 /// <param name="Level">That node's feature level. See <see cref="FeatureLevel.FloorOf"/>.</param>
 public readonly record struct CommandIdentity(
     ulong Session, ulong Sequence, LogIndex First, int Level = FeatureLevel.First);
 
-/// <summary>A command on its way. The node calls <see cref="Complete"/> exactly once, on its loop, unless it goes on elsewhere (<see cref="TryGoOn"/>).</summary>
+/// <summary>
+/// A pending command. The node calls <see cref="Complete"/> exactly once, on its loop, unless another member takes the
+/// command over (<see cref="TryGoOn"/>).
+/// </summary>
 public abstract class ProposeRequest
 {
     /// <summary>The shard.</summary>
     public required ShardId Shard { get; set; }
 
-    /// <summary>The command; not copied, unchanged until completion, and after it if <see cref="IsHeld"/>.</summary>
+    /// <summary>
+    /// The command. It is not copied, so it must not change until completion, or ever if <see cref="IsHeld"/>.
+    /// </summary>
     public required ReadOnlyMemory<byte> Command { get; set; }
 
     /// <summary>
-    /// To be asked within <see cref="Complete"/>: true if queues of the node still refer to this request or to its command, as they do when it is sent
-    /// again while its entry is applied. Then neither may ever be used for another one.
+    /// True if the node's queues still refer to this request or its command, as they do if it was resent while its
+    /// entry was being applied. The caller must then reuse neither. Valid within <see cref="Complete"/>.
     /// </summary>
     public bool IsHeld => IsQueued || Copies > 0;
 
-    /// <summary>The entry of the shard's log that had the command; to be asked within <see cref="Complete"/>. Zero if it was in none, or that is not known.</summary>
+    /// <summary>
+    /// The index of the entry that held the command; zero if none did or it is unknown. Valid within
+    /// <see cref="Complete"/>.
+    /// </summary>
     public LogIndex Entry { get; internal set; }
 
-    /// <summary>Of a command that another member has taken before; null: it gets one here.</summary>
+    /// <summary>The identity of a command that another member has admitted before; null for a new command.</summary>
     public CommandIdentity? Identity { get; set; }
 
-    /// <summary>The commands among which it keeps its place; null if it may overtake and be overtaken.</summary>
+    /// <summary>The sequence in which the command keeps its position; null if it may be reordered.</summary>
     public CommandOrder? Order { get; set; }
 
-    /// <summary>Its shard's replica has left this node. Another member may go on with the command, under this identity alone.</summary>
-    /// <param name="identity">Its identity from now on.</param>
-    /// <param name="wasSent">It may be in the log already.</param>
-    /// <returns>False: nobody is asked, and <see cref="Complete"/> follows.</returns>
+    /// <summary>
+    /// Called when the shard's replica has left this node. The caller may pass the command to another member, but only
+    /// under the given identity.
+    /// </summary>
+    /// <param name="identity">The identity that the command must keep.</param>
+    /// <param name="wasSent">True if the command may already be in the log.</param>
+    /// <returns>False if no other member takes over. <see cref="Complete"/> is then called.</returns>
     public virtual bool TryGoOn(in CommandIdentity identity, bool wasSent) => false;
 
-    /// <summary>False if the caller has no memory for a large reply. The outcome is then Unknown. Quick.</summary>
+    /// <summary>
+    /// False if the caller has no memory for a large reply. The outcome is then Unknown. Must be fast.
+    /// </summary>
     public virtual bool AdmitsReply(int bytes) => true;
 
-    /// <summary>Takes the outcome; must be quick and must not throw.</summary>
+    /// <summary>Receives the outcome. It must be fast and must not throw.</summary>
     /// <param name="outcome">What happened.</param>
     /// <param name="reply">The machine's reply if done. Valid during the call only.</param>
     public abstract void Complete(RequestOutcome outcome, ReadOnlySpan<byte> reply);
 
-    // What the node keeps of it while it waits.
+    // The node's bookkeeping for a pending request.
     internal ulong Sequence { get; set; }
 
     internal LogIndex FirstIndex { get; set; }
@@ -301,7 +352,7 @@ public abstract class ProposeRequest
 
     internal bool IsQueued { get; set; }
 
-    // How often its command waits to become part of an entry.
+    // The number of copies of the command in the leader's queues.
     internal int Copies { get; set; }
 
     // The sequence number of its predecessor in its order; 0 once that is applied.
@@ -310,10 +361,10 @@ public abstract class ProposeRequest
     // The sequence number of the next request in its order; 0 if there is none yet.
     internal ulong Successor { get; set; }
 
-    // It is queued again when its predecessor is sent or ends.
+    // True while the request is out of the send queue, until its predecessor is sent or completed.
     internal bool IsParked { get; set; }
 
-    // Nothing has happened, and nothing later in its order will.
+    // Fails a request that had no effect, and breaks its order, so that no later request of that order has one.
     internal void Reject(RequestOutcome outcome)
     {
         Order?.Break();
@@ -321,29 +372,35 @@ public abstract class ProposeRequest
     }
 }
 
-/// <summary>A read on its way. The node calls <see cref="Complete"/> exactly once, on its loop.</summary>
+/// <summary>A pending read. The node calls <see cref="Complete"/> exactly once, on its loop.</summary>
 public abstract class ReadRequest
 {
     /// <summary>The shard.</summary>
     public required ShardId Shard { get; set; }
 
-    /// <summary>False if the caller has no memory for a large reply. The outcome is then Unknown. Quick.</summary>
+    /// <summary>
+    /// False if the caller has no memory for a large reply. The outcome is then Unknown. Must be fast.
+    /// </summary>
     public virtual bool AdmitsReply(int bytes) => true;
 
-    /// <summary>Takes the outcome; must be quick and must not throw.</summary>
+    /// <summary>Receives the outcome. It must be fast and must not throw.</summary>
     /// <param name="outcome">What happened.</param>
-    /// <param name="view">If done: the view, to be disposed by the receiver. Else null.</param>
+    /// <param name="view">The view, which the receiver must dispose; null unless the outcome is Done.</param>
     public abstract void Complete(RequestOutcome outcome, IReadView? view);
 
-    /// <summary>How fresh its view must be. What is bounded is read as linearizable: who could do with less has found that it is not to be had at once.</summary>
+    /// <summary>
+    /// The consistency level. A bounded read is served as linearizable here, because the caller has already failed to
+    /// serve it locally.
+    /// </summary>
     public ReadLevel Level { get; set; }
 
-    /// <summary>What it was given; set before it is completed as done.</summary>
+    /// <summary>The consistency level that was provided. It is set before a successful completion.</summary>
     public ServedLevel Served { get; internal set; }
 
     /// <summary>
-    /// What the shard's clock (<see cref="CommittedCommand.Clock"/>) shows as far as this node can tell, in milliseconds; set
-    /// before a read is completed as done. A follower lags by the time that entries take to it, and runs on without a leader.
+    /// This node's estimate of the shard's clock (<see cref="CommittedCommand.Clock"/>), in milliseconds. It is set
+    /// before a successful completion. A follower's estimate lags by the replication delay, and keeps advancing without
+    /// a leader.
     /// </summary>
     public long Clock { get; internal set; }
 
@@ -352,31 +409,33 @@ public abstract class ReadRequest
     internal long PatientTick { get; set; }
 }
 
-/// <summary>A transfer of leadership on its way. The node calls <see cref="Complete"/> at most once, on its loop.</summary>
+/// <summary>A pending leadership transfer. The node calls <see cref="Complete"/> at most once, on its loop.</summary>
 public abstract class HandOverRequest
 {
     /// <summary>The shard.</summary>
     public required ShardId Shard { get; init; }
 
-    /// <summary>The member that is to lead it.</summary>
+    /// <summary>The member that should become the leader.</summary>
     public required NodeId To { get; init; }
 
-    /// <summary>Takes the outcome: true if that member leads now. Must be quick and must not throw.</summary>
+    /// <summary>
+    /// Receives the outcome: true if that member is now the leader. It must be fast and must not throw.
+    /// </summary>
     public abstract void Complete(bool isDone);
 
     internal long DeadlineTick { get; set; }
 }
 
 /// <summary>
-/// Long work of the node: immutable input, touches nothing but files. Run on any thread, then given back by
+/// A background job, which has immutable input and touches only files. The host runs it on any thread, and then calls
 /// <see cref="ShardLoop.JobDone"/>.
 /// </summary>
 public abstract class NodeJob
 {
-    /// <summary>For people.</summary>
+    /// <summary>The name for logs and traces.</summary>
     public abstract string Name { get; }
 
-    /// <summary>True if nobody waits for it yet: requests and other jobs may go before it.</summary>
+    /// <summary>True for a compaction. Nothing waits for it yet, so requests and other jobs have priority.</summary>
     public virtual bool IsMerge => false;
 
     /// <summary>The index of the loop to which the job returns.</summary>
@@ -395,7 +454,7 @@ public abstract class NodeJob
     public abstract void Run();
 }
 
-/// <summary>A change of state worth a line in the log.</summary>
+/// <summary>A change of state that the host logs.</summary>
 /// <param name="Shard">The shard; 0 for the node as a whole.</param>
 /// <param name="Name">Kebab-case and stable: "became-leader", "leader-changed", "snapshot-installed"...</param>
 /// <param name="Detail">Key=value pairs for people and tools.</param>
@@ -411,70 +470,78 @@ public sealed record NodeEvent(ShardId Shard, string Name, string Detail)
     public bool IsAlarming { get; init; }
 }
 
-/// <summary>Comparisons of a shard's replicas since the node started, as this member has applied them.</summary>
-/// <param name="Rounds">Comparisons begun.</param>
-/// <param name="Mismatches">Replicas, of any member, whose state was found to differ from that of a majority.</param>
-/// <param name="Undecided">Comparisons in which no majority agreed.</param>
-/// <param name="Repairs">Times that this member's replica was set aside, to be filled anew: it differed, or its files were damaged.</param>
+/// <summary>The counts of a shard's consistency checks that this member has applied since it started.</summary>
+/// <param name="Rounds">The checks that were begun.</param>
+/// <param name="Mismatches">The replicas, on any member, whose state differed from that of a majority.</param>
+/// <param name="Undecided">The checks in which no majority agreed.</param>
+/// <param name="Repairs">
+/// How often this member's replica was quarantined and rebuilt, because it differed or its files were corrupt.
+/// </param>
 public readonly record struct CheckCounts(long Rounds, long Mismatches, long Undecided, long Repairs);
 
 /// <summary>A shard as this node sees it.</summary>
 /// <remarks>
-/// DiskBytes is what its data takes: its tables, what only the node's log holds until the next flush, and the files of
-/// a volume. During the election of a transfer, Leader is already its target; only Role shows that a replica leads.
+/// DiskBytes is the size of the shard's tables, its unflushed data, and the files of a volume. During the election of a
+/// leadership transfer, Leader already names the target; only Role shows that a replica is the leader.
 /// </remarks>
 public sealed record ShardStatus(
     ShardId Shard, ReplicaId Replica, Role Role, Term Term, ReplicaId Leader, NodeId LeaderNode, LogIndex Commit,
     LogIndex Applied, LogIndex LastIndex, bool IsLearner, long DiskBytes, ImmutableArray<ReplicaPlace> Members)
 {
-    /// <summary>Bytes of files that only reads under way still need; they are deleted then.</summary>
+    /// <summary>The size of the obsolete files that open reads still pin.</summary>
     public long HeldBytes { get; init; }
 
     /// <summary>The part of DiskBytes that is garbage in value files. No quota counts it.</summary>
     public long DeadBytes { get; init; }
 
-    /// <summary>How far flushes and merges are behind, in thousandths: from 500 on writers are slowed, from 1000 on refused.</summary>
+    /// <summary>
+    /// How far flushes and compactions are behind. Writes are throttled from 500, and refused from 1,000.
+    /// </summary>
     public int WritePressure { get; init; }
 
-    /// <summary>Bytes that merges have yet to bring to their level, though nothing more is written.</summary>
+    /// <summary>The compaction debt: the bytes that must still be compacted even without further writes.</summary>
     public long DebtBytes { get; init; }
 
     /// <summary>Bytes that flushes have written since the engine was opened.</summary>
     public long FlushedBytes { get; init; }
 
-    /// <summary>Bytes that merges have written since the engine was opened.</summary>
+    /// <summary>Bytes that compactions have written since the engine was opened.</summary>
     public long MergedBytes { get; init; }
 
-    /// <summary>Whom it voted for in its term, or none.</summary>
+    /// <summary>The replica's vote in its current term, or none.</summary>
     public ReplicaId Vote { get; init; }
 
-    /// <summary>Leaders seen since the node started, the same one again in a new term included.</summary>
+    /// <summary>The leader changes since the node started. A re-election in a new term counts too.</summary>
     public long LeaderChanges { get; init; }
 
-    /// <summary>What comparisons of the replicas came to.</summary>
+    /// <summary>The results of the consistency checks.</summary>
     public CheckCounts Checks { get; init; }
 
-    /// <summary>Bytes of tables that were read in the background and found good since the node started.</summary>
+    /// <summary>The bytes that scrubs have verified since the node started.</summary>
     public long ScrubbedBytes { get; init; }
 
-    /// <summary>Tables that were read in the background and not found good since the node started.</summary>
+    /// <summary>The number of corrupt or unreadable tables that scrubs have found since the node started.</summary>
     public long ScrubDamage { get; init; }
 
     /// <summary>True if the files in use are known to be corrupt.</summary>
     public bool IsDamaged { get; init; }
 
-    /// <summary>What its machine has done since the node started.</summary>
+    /// <summary>The operations that the state machine has applied since the node started.</summary>
     public OperationCounts Operations { get; init; }
 
-    /// <summary>The number by which its clients know the state, as of <see cref="Applied"/>; 0 if they know none.</summary>
+    /// <summary>
+    /// The revision that clients see, as of <see cref="Applied"/>; 0 if the keyspace has no revisions.
+    /// </summary>
     public long Revision { get; init; }
 
-    /// <summary>What it holds of transactions that span shards.</summary>
+    /// <summary>The shard's counts of cross-shard transactions.</summary>
     public TransactionCounts Transactions { get; init; }
 
-    /// <summary>Those of the members that are still learning, and have no vote.</summary>
+    /// <summary>The members that are learners, without those in <see cref="Standbys"/>.</summary>
     public ImmutableArray<NodeId> Learners { get; init; } = [];
 
-    /// <summary>Those of the members that have no vote since a few suffice: in the cluster's own group alone.</summary>
+    /// <summary>
+    /// The full members without a vote. Only the cluster group has any, because it limits its voters.
+    /// </summary>
     public ImmutableArray<NodeId> Standbys { get; init; } = [];
 }

@@ -3,24 +3,28 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>How far a session has seen each shard; its next read shows no less, on whichever node. Immutable.</summary>
-/// <param name="seen">Each shard once, at most <see cref="MostShards"/>.</param>
-/// <param name="isComplete">False: it has seen others too.</param>
+/// <summary>
+/// The position that a session has seen in each shard. Its next read, on any node, sees at least that. Immutable.
+/// </summary>
+/// <param name="seen">One position for each of at most <see cref="MostShards"/> shards.</param>
+/// <param name="isComplete">False if the session has also seen other shards.</param>
 public sealed class SessionToken(ImmutableArray<(ShardId Shard, ulong Position)> seen, bool isComplete)
 {
-    /// <summary>Of so many shards it knows at most. What is beyond makes it incomplete.</summary>
+    /// <summary>
+    /// The maximum number of shards in a token. Beyond it, the oldest is dropped, and the token becomes incomplete.
+    /// </summary>
     public const int MostShards = 64;
 
-    /// <summary>Nothing was seen yet.</summary>
+    /// <summary>The token of a session that has seen nothing.</summary>
     public static readonly SessionToken Empty = new([], isComplete: true);
 
-    /// <summary>What was seen: of an etcd keyspace's shard the revision, of others the entry.</summary>
+    /// <summary>The positions: a revision for the shard of an etcd keyspace, and a log index for any other.</summary>
     public ImmutableArray<(ShardId Shard, ulong Position)> Seen { get; } = seen;
 
-    /// <summary>False if it has seen shards that it does not name.</summary>
+    /// <summary>False if the session has seen shards that the token does not name.</summary>
     public bool IsComplete { get; } = isComplete;
 
-    /// <summary>The token after a shard was seen there.</summary>
+    /// <summary>Returns the token after the session has seen a shard at this position.</summary>
     public SessionToken With(ShardId shard, ulong position)
     {
         for (int i = 0; i < Seen.Length; i++)
@@ -32,11 +36,11 @@ public sealed class SessionToken(ImmutableArray<(ShardId Shard, ulong Position)>
         return Seen.Length < MostShards ? new(Seen.Add((shard, position)), IsComplete) : new(Seen.RemoveAt(0).Add((shard, position)), isComplete: false);
     }
 
-    /// <summary>What a view of a shard must have.</summary>
+    /// <summary>Finds the position that a view of a shard must have reached.</summary>
     /// <param name="shard">The shard.</param>
-    /// <param name="known">What this node knows.</param>
-    /// <param name="least">How far it must be.</param>
-    /// <returns>False if a view cannot tell whether it has what was seen.</returns>
+    /// <param name="known">The keyspaces that this node knows.</param>
+    /// <param name="least">The minimum position.</param>
+    /// <returns>False if no position of the view can prove that it has what the session has seen.</returns>
     internal bool Tells(ShardId shard, KeyspaceList known, out ulong least)
     {
         least = 0;
@@ -51,7 +55,9 @@ public sealed class SessionToken(ImmutableArray<(ShardId Shard, ulong Position)>
         return IsComplete;
     }
 
-    /// <summary>True if it names a shard that this node has not heard of yet: what is looked for may be there by now.</summary>
+    /// <summary>
+    /// True if the token names a shard that this node does not know yet. The data may have moved there.
+    /// </summary>
     internal bool IsAheadOf(KeyspaceList known)
     {
         foreach ((ShardId named, _) in Seen)

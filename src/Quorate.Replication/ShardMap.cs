@@ -4,39 +4,50 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// What is wanted of the cluster's shards, as this node has applied it. A group's own log says who belongs to it now; whoever leads it works towards this map. Immutable: any thread.
+/// The desired state of the cluster's shards, as far as this node has applied it. A group's own log defines its current
+/// membership, and its leader moves that towards this map. The map is immutable, so any thread may read it.
 /// </summary>
-/// <param name="Keeper">The shard whose group keeps all of this.</param>
-/// <param name="Keyspaces">All beside the first shard, each a shard.</param>
-/// <param name="Placements">Where replicas are to be; null as long as all members of the cluster have one of each shard, under the number that they have in the keeper's group.</param>
-/// <param name="Members">Who belongs to the cluster.</param>
-/// <param name="AsOf">The keeper's entry by which all of this was so.</param>
+/// <param name="Keeper">The shard whose group stores the map.</param>
+/// <param name="Keyspaces">All keyspaces except <c>default</c>.</param>
+/// <param name="Placements">
+/// The desired replicas. While it is null, every member has a replica of each shard, with the id that it has in the
+/// keeper's group.
+/// </param>
+/// <param name="Members">The members of the cluster.</param>
+/// <param name="AsOf">The index in the keeper's log as of which the map holds.</param>
 public sealed record ShardMap(ShardId Keeper, KeyspaceList Keyspaces, PlacementTable? Placements, ImmutableArray<Placement> Members, LogIndex AsOf)
 {
-    /// <summary>Nothing is known yet.</summary>
+    /// <summary>The map of a node that has applied nothing.</summary>
     public static readonly ShardMap Empty = new(ShardId.First, KeyspaceList.Empty, null, [], LogIndex.Zero);
 
-    /// <summary>Who is to hold the shard, or to give it up; default if it is not the map's business.</summary>
+    /// <summary>The shard's desired and leaving replicas; default if the map does not control the shard.</summary>
     public ImmutableArray<Placement> WantedOf(ShardId shard) =>
         shard == Keeper ? default
         : Placements is not null ? Placements.Find(shard)?.Wanted ?? default
         : shard == ShardId.First || shard == ShardId.Cluster || Keyspaces.Find(shard) is not null ? Members : default;
 
-    /// <summary>True if the map alone says which replicas of the shard there are to be. A node creates none because somebody speaks to it.</summary>
+    /// <summary>
+    /// True if only the map decides which replicas the shard has. A peer's message then never creates one.
+    /// </summary>
     public bool Places(ShardId shard) => Placements is not null && (shard == ShardId.First || Keyspaces.Find(shard) is not null);
 
-    /// <summary>The replica that a node is to create by itself; none if it has nothing to do with the shard.</summary>
+    /// <summary>
+    /// The id of the replica that a node must create on its own; none if it should not hold the shard.
+    /// </summary>
     public ReplicaId ReplicaOn(NodeId node, ShardId shard)
     {
         ReplicaId first = Keyspaces.Find(shard)?.VotersOf(shard).FirstOrDefault(voter => voter.Node == node).Replica ?? ReplicaId.None;
         if (Placements is null) { return first; }
         ShardPlacements? placed = Placements.Find(shard);
 
-        // One of the first voters counts from the start, also if it is to leave before its node has heard of it: the group may need its vote to let it go.
+        // An initial voter counts from the start, even if it is due to leave before its node learns of it. The group
+        // may need its vote to remove it.
         return placed?.On(node)?.Replica ?? (placed?.PartOf(first) is not null && IsMember(node) ? first : ReplicaId.None);
     }
 
-    /// <summary>The nodes that hold the shard, as far as the map has been told: first those that are to keep it.</summary>
+    /// <summary>
+    /// The nodes that hold the shard, as last reported to the map. Voters come first, and among them those that stay.
+    /// </summary>
     /// <param name="shard">The shard.</param>
     /// <param name="withStandbys">True to include the non-voting replicas of standby members.</param>
     public ImmutableArray<NodeId> HoldersOf(ShardId shard, bool withStandbys = false)
@@ -58,14 +69,17 @@ public sealed record ShardMap(ShardId Keeper, KeyspaceList Keyspaces, PlacementT
     /// <summary>True for a standby member.</summary>
     public bool IsStandby(NodeId node) => Placements?.IsStandby(node) == true;
 
-    /// <summary>True if the node is to have a replica of the shard. Among the holders it is only once its group has told of that: when the replica is filled.</summary>
+    /// <summary>
+    /// True if the node should have a replica of the shard. It appears among the holders only after the replica has
+    /// caught up and the leader has reported that.
+    /// </summary>
     public bool Wants(NodeId node, ShardId shard) => WantedOf(shard) is { IsDefault: false } wanted && wanted.Any(placement => placement.Node == node && placement.Part != ReplicaPart.None);
 
-    /// <summary>True if a node may forget a replica and give back its files.</summary>
+    /// <summary>True if a node may discard a replica and delete its files.</summary>
     /// <param name="node">The node.</param>
     /// <param name="shard">The shard.</param>
     /// <param name="replica">The replica.</param>
-    /// <param name="hasLeft">It was removed from its group, and its own log says so.</param>
+    /// <param name="hasLeft">True if the replica's own log shows that it was removed from its group.</param>
     public bool IsDoneWith(NodeId node, ShardId shard, ReplicaId replica, bool hasLeft)
     {
         if (Keyspaces.IsDeleted(shard)) { return true; }
@@ -74,15 +88,19 @@ public sealed record ShardMap(ShardId Keeper, KeyspaceList Keyspaces, PlacementT
         // A member that was removed without a drain may have the last copy of a file.
         if (Keyspaces.RoleOf(shard).KeepsFiles && !IsMember(node)) { return false; }
 
-        // A member would create it anew as long as it is listed. Who has left the cluster creates nothing, and hears no more of the map.
+        // A member would create a listed replica again. A node that has left the cluster creates nothing, and gets no
+        // more updates of the map.
         if (Placements!.Find(shard)?.PartOf(replica) is { } part) { return part == ReplicaPart.None && hasLeft && !IsMember(node); }
 
-        // Who left the cluster right before the map began was never listed: its groups may need its vote to let it go.
+        // A node that left the cluster just before the placement table was created was never listed. Its groups may
+        // need its vote to remove it.
         if (!hasLeft && !IsMember(node)) { return false; }
-        return replica < Placements.Next || replica.Value == node.Value; // Older builds numbered replicas as their nodes; a later id may be listed by a newer map.
+
+        // A newer map may list an id that this one has not assigned yet. Older builds gave a replica its node's id.
+        return replica < Placements.Next || replica.Value == node.Value;
     }
 
-    /// <summary>Shards of which something else is wanted than in an earlier map; null if that is not known: it may be all of them.</summary>
+    /// <summary>The shards whose desired state differs from an earlier map; null if any of them may differ.</summary>
     public IEnumerable<ShardId>? ChangedSince(ShardMap earlier)
     {
         ArgumentNullException.ThrowIfNull(earlier);

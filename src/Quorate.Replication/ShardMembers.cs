@@ -5,14 +5,18 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>A member of a shard's group.</summary>
-/// <param name="Node">Where its replica lives.</param>
-/// <param name="IsLearner">It is still learning. Who only stands by in the cluster's own group is a full member: Members.md.</param>
+/// <param name="Node">The node that holds its replica.</param>
+/// <param name="IsLearner">
+/// True for a learner. A full member without a vote in the cluster group does not count as one; see Members.md.
+/// </param>
 public readonly record struct ShardMember(NodeId Node, bool IsLearner);
 
-/// <summary>Reads the group's membership out of a view of the shard: as of the same entry as all else in the view.</summary>
+/// <summary>Reads a group's membership from a view of the shard, as of the view's applied index.</summary>
 public static class ShardMembers
 {
-    /// <summary>The members, in order of id; empty on a replica that has not heard yet who they are.</summary>
+    /// <summary>
+    /// Returns the members in order of node id; empty if the replica does not know the membership yet.
+    /// </summary>
     public static ImmutableArray<ShardMember> Read(IStoreReader view)
     {
         ArgumentNullException.ThrowIfNull(view);

@@ -1,6 +1,6 @@
 namespace Quorate.Replication;
 
-/// <summary>The data directory is not this node's. Nothing in it was changed.</summary>
+/// <summary>The data directory does not belong to this node. Nothing in it was changed.</summary>
 public sealed class WrongDataDirectoryException : IOException
 {
     /// <summary>Creates the exception.</summary>

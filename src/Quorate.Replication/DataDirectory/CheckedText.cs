@@ -4,7 +4,9 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Small files of text lines whose last line is the CRC-32C of those before: whole or not there, whatever crashes.</summary>
+/// <summary>
+/// Reads and atomically replaces small text files, whose last line is the CRC-32C of the other lines.
+/// </summary>
 public static class CheckedText
 {
     private const int MaxBytes = 16 * 1024 * 1024; // The file "peers" has a line for each node that was ever met.
@@ -25,8 +27,8 @@ public static class CheckedText
         files.SyncDirectory("");
     }
 
-    /// <summary>The lines without the checksum; at least one.</summary>
-    /// <exception cref="CorruptFileException">It is not as it was written.</exception>
+    /// <summary>Returns the lines without the checksum. There is at least one.</summary>
+    /// <exception cref="CorruptFileException">The checksum does not match.</exception>
     public static string[] Read(IFileSystem files, string name)
     {
         using IFile file = files.Open(name, OpenMode.Read);

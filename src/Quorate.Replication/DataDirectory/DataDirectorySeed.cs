@@ -5,10 +5,12 @@ using Quorate.Storage.Wal;
 
 namespace Quorate.Replication;
 
-/// <summary>What a shard of a new cluster has from the start.</summary>
+/// <summary>The initial content of a shard in a new cluster.</summary>
 /// <param name="Shard">The shard; its voters include the node.</param>
-/// <param name="Clock">What its clock shows.</param>
-/// <param name="Fill">Writes the content, and calls what it is given after each record, when nothing is half done.</param>
+/// <param name="Clock">The initial value of the shard's clock.</param>
+/// <param name="Fill">
+/// Writes the content. It calls the given action after each complete record, which may flush.
+/// </param>
 public sealed record ShardSeed(ShardDescriptor Shard, long Clock, Action<IStoreWriter, Action> Fill)
 {
     /// <summary>True if the shard's first entry begins a <see cref="HistoryEpoch"/>. Default: false.</summary>
@@ -22,22 +24,22 @@ public sealed record ShardSeed(ShardDescriptor Shard, long Clock, Action<IStoreW
 }
 
 /// <summary>
-/// Makes a data directory for a member of a new cluster whose shards have content from the start. Members whose directories were made of
-/// the same content begin alike, as if all had installed one snapshot, at entry 1 of term 1.
+/// Creates the data directory for a member of a new cluster whose shards start with content. Members that are seeded
+/// with the same content start in the same state, as if each had installed one snapshot at index 1 and term 1.
 /// </summary>
 public static class DataDirectorySeed
 {
-    // Bytes after which what was written goes to a file.
+    // The memtable is flushed when it reaches this size.
     private const long FileBytes = 16 * 1024 * 1024;
 
     private static readonly LogPosition Start = new(new LogIndex(1), new Term(1));
 
-    /// <summary>Makes the directory. Until this returns a node refuses to start on it.</summary>
+    /// <summary>Creates the directory. A node refuses to start on it until this call has returned.</summary>
     /// <param name="files">The data directory; empty.</param>
-    /// <param name="config">What the node will be.</param>
-    /// <param name="seeds">The first shard, whose content speaks of the others, and these.</param>
-    /// <param name="random">Of the numbers that tell directories and logs apart: seeded differently for each.</param>
-    /// <exception cref="DiskException">The disk refused. What was made is of no use.</exception>
+    /// <param name="config">The node's configuration.</param>
+    /// <param name="seeds">The first shard, and the other shards that its content lists.</param>
+    /// <param name="random">Generates the ids of the directory and the WAL. Each member needs another seed.</param>
+    /// <exception cref="DiskException">A disk operation failed. The directory is unusable.</exception>
     public static void Create(IFileSystem files, NodeConfig config, IEnumerable<ShardSeed> seeds, Prng random)
     {
         files.CreateDirectory(ReplicaStore.Root);
@@ -50,7 +52,7 @@ public static class DataDirectorySeed
 
         files.SyncDirectory("");
 
-        // Last: a directory without it is refused.
+        // The identity is written last, because a node refuses a directory without it.
         NodeIdentity.Create(files, config.Cluster, config.Node, random.Next());
     }
 
@@ -76,7 +78,7 @@ public static class DataDirectorySeed
         }
     }
 
-    /// <summary>What an engine must know of the keys of a machine, and of the host's.</summary>
+    /// <summary>Describes the keys of a state machine and of the host to the engine.</summary>
     internal static EngineKeys KeysOf(IStateMachine machine) => new(
         key => key[0] == 0 ? key.Length : machine.FilterPrefixLength(key), machine.CreateCompactionFilter,
         WrittenAt: machine.SortsNewestFirst ? key => key[0] == 0 ? 0 : machine.WrittenAt(key) : null,
@@ -85,7 +87,7 @@ public static class DataDirectorySeed
         HeadLength = (key, value) => key[0] == 0 ? null : machine.HeadLength(key, value),
     };
 
-    /// <summary>Writes who belongs to a group that begins with these.</summary>
+    /// <summary>Writes the membership record of a group with these initial voters.</summary>
     internal static void PutMembership(StorageEngine engine, IEnumerable<ReplicaPlace> voters)
     {
         var places = new SortedList<ReplicaId, NodeId>();
@@ -95,7 +97,7 @@ public static class DataDirectorySeed
         engine.Put(HostRecords.MembershipKey, record.Written);
     }
 
-    /// <summary>Brings what was written to files, as of an entry.</summary>
+    /// <summary>Publishes the engine's writes at a log position, and flushes them synchronously.</summary>
     internal static void Flush(StorageEngine engine, LogPosition at, bool merges = true)
     {
         engine.Publish(at);

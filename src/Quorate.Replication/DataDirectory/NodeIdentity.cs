@@ -4,9 +4,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The file "identity" in the data directory: whose data it is. Lines of text, the last one the CRC-32C of those before, so that
-/// people can read it: format, cluster, node, directory, crc. The directory's number is drawn when it is created: peers know a node
-/// by it (<see cref="PeerDirectories"/>), and a node that lost its disk is not the node it was.
+/// The file "identity", which names the owner of a data directory. Its text lines are the format, the cluster, the
+/// node, the directory's id and a CRC-32C. That id is random, and peers know the node by it
+/// (<see cref="PeerDirectories"/>), so they can detect a node that has lost its disk.
 /// </summary>
 internal static class NodeIdentity
 {
@@ -16,10 +16,10 @@ internal static class NodeIdentity
 
     /// <summary>Checks the file, or writes it if the directory is new.</summary>
     /// <param name="files">The data directory.</param>
-    /// <param name="cluster">Whose it must be.</param>
-    /// <param name="node">Whose it must be.</param>
-    /// <param name="directory">A new directory gets this number.</param>
-    /// <returns>The number of the directory.</returns>
+    /// <param name="cluster">The cluster that must own the directory.</param>
+    /// <param name="node">The node that must own the directory.</param>
+    /// <param name="directory">The id for a new directory.</param>
+    /// <returns>The directory's id.</returns>
     public static ulong CheckOrCreate(IFileSystem files, ClusterId cluster, NodeId node, ulong directory)
     {
         if (!files.Exists(FileName))
@@ -54,7 +54,7 @@ internal static class NodeIdentity
             "Use the directory of this member, or an empty one to join as a new member");
     }
 
-    /// <summary>Whose directory it is; null if it is new.</summary>
+    /// <summary>Reads the directory's owner; null if the directory is new.</summary>
     public static (ClusterId Cluster, NodeId Node)? Read(IFileSystem files)
     {
         if (!files.Exists(FileName)) { return null; }
@@ -76,7 +76,7 @@ internal static class NodeIdentity
         catch (CorruptFileException) { return null; }
     }
 
-    /// <summary>Writes the file of a directory that is new, whatever else is in it.</summary>
+    /// <summary>Writes the file, without checking the directory's other content.</summary>
     public static void Create(IFileSystem files, ClusterId cluster, NodeId node, ulong directory) =>
         CheckedText.Write(files, FileName, [FormatOf(files), .. Owner(cluster, node), DirectoryLine(directory)]);
 

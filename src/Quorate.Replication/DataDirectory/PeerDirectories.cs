@@ -5,11 +5,11 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The file "peers": the data directory by which this node has come to know each other node. A node that comes back with another
-/// one has lost what it had promised (votes, acknowledged entries): nothing it says may count. (Raft relies on stable storage; paper,
-/// section 5.1.)
+/// The file "peers", which records the data directory of each node that this one has met. Raft relies on stable storage
+/// (Raft paper, figure 2). A node that returns with another directory has lost its votes and acknowledged entries, so
+/// its messages must be ignored.
 /// </summary>
-/// <remarks>It guards against nodes that had met. Two that never met cannot tell; so a cluster should be whole once.</remarks>
+/// <remarks>Two nodes that have never met cannot detect the loss, so all members should run together once.</remarks>
 internal sealed class PeerDirectories
 {
     private const string FileName = "peers";
@@ -17,7 +17,7 @@ internal sealed class PeerDirectories
     private readonly IFileSystem _files;
 
     /// <summary>Reads the file, if there is one.</summary>
-    /// <exception cref="CorruptFileException">It is not as it was written.</exception>
+    /// <exception cref="CorruptFileException">The file is corrupt.</exception>
     public PeerDirectories(IFileSystem files)
     {
         _files = files;
@@ -39,8 +39,10 @@ internal sealed class PeerDirectories
     public ImmutableSortedDictionary<NodeId, ulong> Known { get; private set; } =
         ImmutableSortedDictionary<NodeId, ulong>.Empty;
 
-    /// <summary>True if the node is who it was; a node that was not known is so from now on, durably.</summary>
-    /// <exception cref="DiskException">The disk refused; the node is not known yet.</exception>
+    /// <summary>
+    /// True if the node has its known directory. The directory of a new node is first recorded durably.
+    /// </summary>
+    /// <exception cref="DiskException">The write failed, and the node is still unknown.</exception>
     public bool IsSame(NodeId node, ulong directory)
     {
         if (Known.TryGetValue(node, out ulong known)) { return known == directory; }

@@ -5,7 +5,7 @@ using Quorate.Storage.Wal;
 
 namespace Quorate.Replication;
 
-/// <summary>Makes the state with which a Raft core starts, from the node's log and the replica's files.</summary>
+/// <summary>Builds the initial state of a Raft core from the node's WAL and the replica's files.</summary>
 internal static class RaftRecovery
 {
     /// <summary>The state of a replica that has lost its files: only its term and its vote.</summary>
@@ -13,15 +13,13 @@ internal static class RaftRecovery
         (recovered?.HardState ?? default) with { Commit = LogIndex.Zero },
         new SnapshotMeta(LogPosition.Zero, Membership.Empty), [], LogIndex.Zero);
 
-    /// <summary>
-    /// The state of a replica whose engine stands at its last flush. The log has what came after that.
-    /// </summary>
-    /// <param name="recovered">What the node's log holds of the replica.</param>
+    /// <summary>The state of a replica whose engine is at its last flush. The WAL has the later entries.</summary>
+    /// <param name="recovered">The replica's records in the node's WAL.</param>
     /// <param name="flushed">The engine's position.</param>
     /// <param name="membership">The members as of that position.</param>
     /// <param name="resetLogAt">
-    /// Set if the node crashed after it installed a snapshot and before the log recorded that. The engine is then ahead
-    /// of the log. What it holds is committed, so the log continues behind it.
+    /// Set if the node crashed after it installed a snapshot and before the WAL recorded that. The engine is then ahead
+    /// of the log. Its state is committed, so the log restarts after it.
     /// </param>
     public static RaftState Resume(
         RecoveredShard? recovered, LogPosition flushed, Membership membership, out LogPosition? resetLogAt)

@@ -4,18 +4,20 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The file "damaged" in a shard's directory: its generations up to a number hold damage and must not be used. It is there from the
-/// moment the damage is found until the replica, filled anew by its peers, holds all that it may ever have promised.
+/// The file "damaged" in a shard's directory, which marks generations as corrupt. It exists from the quarantine until
+/// the rebuilt replica holds every entry that it may have acknowledged.
 /// </summary>
 /// <param name="Through">The last generation that must not be used.</param>
-/// <param name="Promised">The last entry that the replica held when they were given up: its vote stands by that.</param>
+/// <param name="Promised">
+/// The last entry that the replica held. It votes for no candidate whose log is behind that.
+/// </param>
 internal sealed record RepairMark(int Through, LogPosition Promised)
 {
     private const string FileName = "damaged";
     private const string Format = "quorate-damaged 2";
 
     /// <summary>Reads the mark; null if there is none.</summary>
-    /// <exception cref="CorruptFileException">It is not as it was written.</exception>
+    /// <exception cref="CorruptFileException">The file is corrupt.</exception>
     public static RepairMark? Read(IFileSystem files, string directory)
     {
         string path = $"{directory}/{FileName}";
@@ -28,7 +30,7 @@ internal sealed record RepairMark(int Through, LogPosition Promised)
             : throw new CorruptFileException(path, 0, "its content is not a valid repair marker");
     }
 
-    /// <summary>Puts the mark there; durable when this returns.</summary>
+    /// <summary>Writes the marker durably.</summary>
     public void Write(IFileSystem files, string directory, string reason)
     {
         string ascii = new([.. reason.Select(static c => char.IsBetween(c, ' ', '~') ? c : '?')]);
@@ -37,11 +39,11 @@ internal sealed record RepairMark(int Through, LogPosition Promised)
         files.SyncDirectory(directory);
     }
 
-    /// <summary>Takes the mark away, durably.</summary>
+    /// <summary>Deletes the marker durably.</summary>
     public static void Delete(IFileSystem files, string directory)
     {
         string path = $"{directory}/{FileName}";
-        if (files.Exists(path)) { files.Delete(path); } // The job of a replica that was here before may have come late, and taken it away.
+        if (files.Exists(path)) { files.Delete(path); } // A late job of an earlier replica may have deleted it.
         files.SyncDirectory(directory);
     }
 }

@@ -7,8 +7,9 @@ using Quorate.Storage.Wal;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The directory of one shard: "descriptor" (what it was created as) and one "gen-N" with an engine. A received snapshot
-/// becomes the next generation by one rename; until the old one is deleted both are whole, and the one that is further counts.
+/// The directory of one shard, with the file "descriptor" and an engine in "gen-N". A received snapshot becomes the
+/// next generation by one rename. Until the old one is deleted both are complete, and the one with the higher flushed
+/// index is used.
 /// </summary>
 internal static class ReplicaStore
 {
@@ -17,7 +18,7 @@ internal static class ReplicaStore
     private const string DeletedPrefix = "deleted-";
     private const string QuarantinePrefix = "quarantine-";
     private const string DescriptorFile = "descriptor";
-    private const byte VersionWithSlots = 2; // Of its format; 1 ends before them.
+    private const byte VersionWithSlots = 2; // Version 1 of the descriptor has no slots.
 
     public const string Root = "shards";
 
@@ -28,7 +29,7 @@ internal static class ReplicaStore
     public static string Generation(string directory, int number) =>
         $"{directory}/{GenerationPrefix}{number.ToString("D6", CultureInfo.InvariantCulture)}";
 
-    /// <summary>Where a snapshot's files are written until they are whole; the number is that of the generation which they may become.</summary>
+    /// <summary>The temporary directory of a snapshot that will become the generation with this number.</summary>
     public static string Incoming(string directory, int number) =>
         $"{directory}/{IncomingPrefix}{number.ToString("D6", CultureInfo.InvariantCulture)}";
 
@@ -115,8 +116,8 @@ internal static class ReplicaStore
     }
 
     /// <summary>
-    /// Deletes an engine's files. They lose their name first, durably: an engine of which a crash has left some files, but not
-    /// all, would look damaged when the node starts.
+    /// Deletes an engine's files. The directory is first renamed durably, because a partly deleted engine would look
+    /// corrupt after a crash.
     /// </summary>
     public static void DeleteGeneration(IFileSystem files, string directory, int number)
     {
@@ -130,8 +131,8 @@ internal static class ReplicaStore
     }
 
     /// <summary>
-    /// Deletes a shard's directory, which loses its name first, durably. Whoever calls this has it durably that the shard must not
-    /// come back, and that the log knows nothing of it.
+    /// Deletes a shard's directory, which is first renamed durably. The caller must have made it durable that the
+    /// replica will not return, and that the WAL has dropped its records.
     /// </summary>
     public static void DeleteShard(IFileSystem files, ShardId shard)
     {
@@ -146,7 +147,9 @@ internal static class ReplicaStore
         files.DeleteDirectory(deleted);
     }
 
-    /// <summary>Deletes what a crash has left of deleted shards, and of those whose creation had not come to their descriptor.</summary>
+    /// <summary>
+    /// Deletes what a crash has left of deleted shards, and of new shards that have no descriptor yet.
+    /// </summary>
     public static void DeleteLeftOver(IFileSystem files)
     {
         foreach (string name in files.List(Root))
@@ -157,20 +160,20 @@ internal static class ReplicaStore
         }
     }
 
-    /// <summary>Checks that the log is not gone, and changes nothing.</summary>
+    /// <summary>Checks that the WAL exists if there are shards. It changes nothing.</summary>
     /// <exception cref="CorruptFileException">There are shards, but no log.</exception>
     public static void CheckHasLog(IFileSystem files, string logDirectory)
     {
-        // The log is durable before the first shard is created, and keeps at least one segment ever after. Without it this
-        // node would not know for whom it voted, nor what it acknowledged.
+        // The WAL is durable before the first shard is created, and always keeps at least one segment. Without it, this
+        // node would not know its votes or the entries that it has acknowledged.
         if (List(files).Any() && (!files.Exists(logDirectory) || !WriteAheadLog.Exists(files, logDirectory)))
         {
             throw new CorruptFileException(logDirectory, 0, "the log is missing, but there are shards");
         }
     }
 
-    /// <summary>Checks that every shard the log speaks of is there.</summary>
-    /// <exception cref="CorruptFileException">One is missing.</exception>
+    /// <summary>Checks that every shard with records in the WAL has a descriptor.</summary>
+    /// <exception cref="CorruptFileException">A descriptor is missing.</exception>
     public static void CheckHasAll(IFileSystem files, WalRecovery log)
     {
         foreach (RecoveredShard shard in log.Shards)
@@ -180,7 +183,9 @@ internal static class ReplicaStore
         }
     }
 
-    /// <summary>Sets damaged generations aside: nothing uses them any more, and an operator may still look at them. Durable when this returns.</summary>
+    /// <summary>
+    /// Durably renames corrupt generations, so that they are out of use but an operator can inspect them.
+    /// </summary>
     public static void Quarantine(IFileSystem files, string directory, int through)
     {
         foreach (int number in Generations(files.List(directory)).Where(number => number <= through))
@@ -193,7 +198,7 @@ internal static class ReplicaStore
         files.SyncDirectory(directory);
     }
 
-    /// <summary>Deletes what was set aside.</summary>
+    /// <summary>Deletes the quarantined generations.</summary>
     public static void DeleteQuarantine(IFileSystem files, string directory)
     {
         foreach (string name in files.List(directory))
@@ -205,16 +210,20 @@ internal static class ReplicaStore
     /// <summary>The highest number of a generation; 0 if there is none.</summary>
     public static int LastGeneration(IFileSystem files, string directory) => Generations(files.List(directory)).LastOrDefault();
 
-    /// <summary>Opens the engine that is furthest and deletes what a crash has left behind.</summary>
+    /// <summary>
+    /// Opens the generation with the highest flushed index, and deletes what a crash has left behind.
+    /// </summary>
     /// <param name="files">The disk.</param>
-    /// <param name="directory">Of the shard.</param>
-    /// <param name="options">Sizes.</param>
-    /// <param name="keys">What the machine says of its keys.</param>
-    /// <param name="cache">The node's.</param>
-    /// <param name="released">The log was told that everything up to here is in files, so it has forgotten it.</param>
+    /// <param name="directory">The shard's directory.</param>
+    /// <param name="options">The engine's options.</param>
+    /// <param name="keys">The state machine's description of its keys.</param>
+    /// <param name="cache">The node's block cache.</param>
+    /// <param name="released">The index up to which the WAL has dropped entries, because they were flushed.</param>
     /// <param name="first">Number of the generation that is created if there is none.</param>
     /// <param name="damaged">The generations up to this number are ignored.</param>
-    /// <exception cref="CorruptFileException">Files are damaged, or end before <paramref name="released"/>. Nothing was deleted.</exception>
+    /// <exception cref="CorruptFileException">
+    /// The files are corrupt, or end before <paramref name="released"/>. Nothing was deleted.
+    /// </exception>
     public static (StorageEngine Engine, int Generation) OpenEngine(
         IFileSystem files, string directory, EngineOptions options, EngineKeys keys, BlockCache cache,
         LogIndex released, int first = 1, int damaged = 0)
@@ -268,7 +277,7 @@ internal static class ReplicaStore
         return generations;
     }
 
-    // Deletes those that are not the best.
+    // Deletes all other generations.
     private static (StorageEngine Engine, int Generation) OpenBest(
         IFileSystem files, string directory, EngineOptions options, EngineKeys keys, BlockCache cache, List<int> generations)
     {

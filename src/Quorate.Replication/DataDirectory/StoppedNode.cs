@@ -37,7 +37,7 @@ public sealed class StoppedNode : IDisposable
     /// <param name="copy">A copy of its shards and of its file "peers". Tables and value files are only read.</param>
     /// <param name="config">The node's ids and state machines.</param>
     /// <param name="newFiber">Creates the fiber for a long command.</param>
-    /// <param name="applying">Is called before each slice of a shard's log. It may throw to give up.</param>
+    /// <param name="applying">Is called before each slice of a shard's log. It may throw to cancel.</param>
     /// <param name="added">Entries to apply after the log, from <see cref="NextEntry"/> of an earlier opening.</param>
     /// <param name="skipsDamage">True to end the replay of a shard before an entry that needs damaged data.</param>
     /// <exception cref="CorruptFileException">The log is damaged, or a table that an entry needs.</exception>
@@ -142,7 +142,7 @@ public sealed class StoppedNode : IDisposable
     private static bool IsOnlyVoter(Replica replica) =>
         !replica.IsTombstoned && replica.Membership.Voters.SequenceEqual([replica.Id]);
 
-    // Flushes bound the memory. Merges could rewrite the whole store, so they run only if an entry may wait for them.
+    // Flushes bound the memory. Compactions could rewrite the whole store, so they run only if an entry may need them.
     private void RunJobs(bool withMerges)
     {
         while (_host.Jobs.Find(job => withMerges || !job.IsMerge) is { } job)

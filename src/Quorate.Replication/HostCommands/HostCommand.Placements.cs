@@ -3,7 +3,10 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Commands to the cluster's own group about where replicas are. Below <see cref="FeatureLevel.Placements"/> they do nothing.</summary>
+/// <summary>
+/// The commands that change the placement map in the cluster group. Below <see cref="FeatureLevel.Placements"/> they
+/// have no effect.
+/// </summary>
 internal static partial class HostCommand
 {
     private const byte BeginPlacementsKind = 6;
@@ -37,7 +40,7 @@ internal static partial class HostCommand
     /// <summary>See <see cref="PlacementChange.SpreadStandby"/>. No body.</summary>
     public static readonly ReadOnlyMemory<byte> SpreadStandby = Begin(SpreadStandbyKind).WrittenMemory;
 
-    /// <summary>From here on the map says where replicas are. No body.</summary>
+    /// <summary>Creates the placement map. No body.</summary>
     public static readonly ReadOnlyMemory<byte> BeginPlacements = Begin(BeginPlacementsKind).WrittenMemory;
 
     /// <summary>Body: shard varuint | node u64 | part u8.</summary>
@@ -50,12 +53,17 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>True if nothing may change the members of the cluster between this command and its entry: they are judged by where replicas are to be.</summary>
+    /// <summary>
+    /// True for a command that must be serialized with membership changes, because those are validated against the
+    /// placement map.
+    /// </summary>
     public static bool IsPlacement(ReadOnlySpan<byte> command) =>
         command is [0, PlaceKind or MoveKind or AddVolumeKind or SiteKind or BeginSplitKind or StandByKind
             or SwitchKind or GrowthKind or StandbyMoveKind, ..];
 
-    /// <summary>Body: shard varuint | what was known to be wanted varuint | entry varuint | members, as placements.</summary>
+    /// <summary>
+    /// Body: shard varuint | expected WantedAt varuint | applied index varuint | members, as placements.
+    /// </summary>
     public static ReadOnlyMemory<byte> ReportMembers(PlacementChange.Report report)
     {
         ByteWriter command = Begin(ReportMembersKind);
@@ -80,7 +88,7 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>Body: shard varuint | what was known to be wanted varuint | to u64 | from u64.</summary>
+    /// <summary>Body: shard varuint | expected WantedAt varuint | to u64 | from u64.</summary>
     public static ReadOnlyMemory<byte> Move(PlacementChange.Move change, bool isStandby = false)
     {
         ByteWriter command = Begin(isStandby ? StandbyMoveKind : MoveKind);
@@ -91,7 +99,7 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>Body: shard varuint | what was known to be wanted varuint | replicas, as placements.</summary>
+    /// <summary>Body: shard varuint | expected WantedAt varuint | replicas, as placements.</summary>
     public static ReadOnlyMemory<byte> Reinstate(PlacementChange.Reinstate change)
     {
         ByteWriter command = Begin(ReinstateKind);
@@ -133,10 +141,13 @@ internal static partial class HostCommand
     /// <summary>Body: node u64.</summary>
     public static ReadOnlyMemory<byte> Encrypts(NodeId member) => WithNode(EncryptsKind, member);
 
-    /// <summary>What the command asks for; null if it is none of these, or cannot be read: a peer may send anything.</summary>
+    /// <summary>
+    /// Decodes a change of the map; null for any other command. A peer may send anything, so a malformed command gives
+    /// null too.
+    /// </summary>
     /// <param name="command">The command.</param>
-    /// <param name="cluster">The members of the cluster's own group, as of its entry.</param>
-    /// <param name="level">Of its entry: what a member of an older build would not know is none.</param>
+    /// <param name="cluster">The members of the cluster group as of the command's entry.</param>
+    /// <param name="level">The entry's feature level. A command that needs a higher level gives null.</param>
     public static PlacementChange? ReadPlacementChange(ReadOnlySpan<byte> command, ImmutableArray<Placement> cluster, int level)
     {
         if (command is [0, BeginPlacementsKind]) { return new PlacementChange.Cluster(cluster, Begins: true); }

@@ -3,7 +3,10 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Commands about splits: those that a group gives itself, and what it tells the cluster's own. Below <see cref="FeatureLevel.Splits"/> they do nothing.</summary>
+/// <summary>
+/// The commands of a split: the steps in the parent's log, and the reports to the cluster group. Below
+/// <see cref="FeatureLevel.Splits"/> they have no effect.
+/// </summary>
 internal static partial class HostCommand
 {
     private const byte TellSplitKind = 11;
@@ -21,7 +24,7 @@ internal static partial class HostCommand
     /// <summary>Calls <see cref="ISplitMachine.ConvertRows"/>. No body.</summary>
     public static ReadOnlyMemory<byte> ConvertRows() => Begin(ConvertRowsKind).WrittenMemory;
 
-    /// <summary>True for that command.</summary>
+    /// <summary>True for a command of <see cref="ConvertRows"/>.</summary>
     public static bool IsConvertRows(ReadOnlySpan<byte> command) => command is [0, ConvertRowsKind];
 
     /// <summary>To the map. Body: first shard varuint | step u8 | percent varuint | given up varuint.</summary>
@@ -35,7 +38,7 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>To the cluster's own group. Body: shard varuint | the new shard's first slot varuint.</summary>
+    /// <summary>To the cluster group. Body: shard varuint | the new shard's first slot varuint.</summary>
     public static ReadOnlyMemory<byte> BeginSplit(PlacementChange.BeginSplit split)
     {
         ByteWriter command = Begin(BeginSplitKind);
@@ -44,7 +47,7 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>To the cluster's own group. Body: child varuint | stage u8.</summary>
+    /// <summary>To the cluster group. Body: child varuint | stage u8.</summary>
     public static ReadOnlyMemory<byte> TellSplit(PlacementChange.Split told)
     {
         ByteWriter command = Begin(TellSplitKind);
@@ -53,7 +56,9 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>Body of all three: child varuint | its first slot varuint | nodes of its first voters: n varuint, n x u64.</summary>
+    /// <summary>
+    /// A step of a split. Body: child varuint | first slot varuint | initial voters: n varuint, n x u64.
+    /// </summary>
     public static ReadOnlyMemory<byte> Split(SplitStep step)
     {
         ByteWriter command = Begin(step.Kind switch
@@ -73,7 +78,7 @@ internal static partial class HostCommand
     /// <summary>True if it needs an entry of its own, because it reopens the machine or moves its rows.</summary>
     public static bool IsSplit(ReadOnlySpan<byte> command) => command is [0, SplitKind or ConvertRowsKind, ..];
 
-    /// <summary>The step that a command is; null if it is none, or cannot be read: a peer may send anything.</summary>
+    /// <summary>Decodes a step of a split; null for any other command, or if a peer has sent a malformed one.</summary>
     public static SplitStep? ReadSplit(ReadOnlySpan<byte> command)
     {
         if (command is not [0, PrepareSplitKind or SplitKind or TrimKind, ..]) { return null; }
@@ -111,22 +116,22 @@ internal static partial class HostCommand
     }
 }
 
-/// <summary>What a group does on the way to a split.</summary>
+/// <summary>The steps of a split in the parent's log.</summary>
 internal enum SplitStepKind
 {
-    /// <summary>Its machine finds out what it must know.</summary>
+    /// <summary>The state machine collects what it needs for the split, such as the number of keys that move.</summary>
     Prepare,
 
-    /// <summary>It gives the slots away.</summary>
+    /// <summary>The parent gives the slots to the child.</summary>
     Split,
 
-    /// <summary>It forgets what belongs to them.</summary>
+    /// <summary>The parent deletes the rows of those slots.</summary>
     Trim,
 }
 
 /// <summary>A step of a split.</summary>
-/// <param name="Kind">Which.</param>
-/// <param name="Child">The new group's shard.</param>
-/// <param name="Slot">Its first slot.</param>
-/// <param name="Nodes">Where its first voters are to be. None: the split is given up.</param>
+/// <param name="Kind">The step.</param>
+/// <param name="Child">The new shard.</param>
+/// <param name="Slot">The new shard's first slot.</param>
+/// <param name="Nodes">The nodes of its initial voters. Empty to abandon the split.</param>
 internal sealed record SplitStep(SplitStepKind Kind, ShardId Child, int Slot, ImmutableArray<NodeId> Nodes);

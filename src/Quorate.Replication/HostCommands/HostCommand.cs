@@ -4,11 +4,13 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Commands of the replicas themselves. They travel, are answered and take effect once as all commands do, but never reach the machine. Their first byte says so: it is 0,
-/// which no command of a machine begins with, as none of its keys does. Layout: 0 | kind u8 | body.
+/// Commands that the replication layer applies itself. They are forwarded, deduplicated and answered like all commands,
+/// but never reach the state machine. They begin with the byte 0, which no command or key of a state machine does.
+/// Layout: 0 | kind u8 | body.
 /// </summary>
 /// <remarks>
-/// In entries below <see cref="FeatureLevel.HostChecks"/> they do nothing: members of an older build give them to their machine there, which refuses them.
+/// In entries below <see cref="FeatureLevel.HostChecks"/> they have no effect, because an older build passes them to
+/// its state machine, which refuses them.
 /// </remarks>
 internal static partial class HostCommand
 {
@@ -20,16 +22,16 @@ internal static partial class HostCommand
     private const byte EpochKind = 31;
     private const byte CleanUpKind = 40;
 
-    /// <summary>The first shard's records of members and keyspaces do not change any more. No body.</summary>
+    /// <summary>Makes the first shard's member and keyspace records read-only. No body.</summary>
     public static readonly ReadOnlyMemory<byte> Freeze = Begin(FreezeKind).WrittenMemory;
 
-    /// <summary>The first shard's records of members and keyspaces are kept elsewhere. No body.</summary>
+    /// <summary>Tells the first shard that the cluster group now stores those records. No body.</summary>
     public static readonly ReadOnlyMemory<byte> Give = Begin(GiveKind).WrittenMemory;
 
-    /// <summary>True if the command is none of the machine's.</summary>
+    /// <summary>True for a host command.</summary>
     public static bool Is(ReadOnlySpan<byte> command) => command is [0, ..];
 
-    /// <summary>Begins a comparison of the replicas, in place of the last one. Body: way to hash varuint.</summary>
+    /// <summary>Begins a consistency check, which replaces the previous one. Body: hash format varuint.</summary>
     public static ReadOnlyMemory<byte> BeginCheck(int hashFormat)
     {
         ByteWriter command = Begin(BeginCheckKind);
@@ -37,7 +39,7 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>Adds what a replica has found. Body: entry varuint | report.</summary>
+    /// <summary>Reports a replica's hash. Body: the check's index varuint | report.</summary>
     public static ReadOnlyMemory<byte> Report(LogIndex at, StateReport report)
     {
         ByteWriter command = Begin(ReportKind);
@@ -46,7 +48,10 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>The cluster's own group takes over the records of members and keyspaces. Body: n varuint, n x (key bytes | value bytes).</summary>
+    /// <summary>
+    /// Makes the cluster group take over the member and keyspace records. Body: n varuint, n x (key bytes | value
+    /// bytes).
+    /// </summary>
     public static ReadOnlyMemory<byte> Adopt(IStoreReader frozen, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         var records = new ByteWriter();
@@ -84,14 +89,17 @@ internal static partial class HostCommand
     public static ReadOnlySpan<byte> ReadCleanUp(ReadOnlySpan<byte> command) =>
         command is [0, CleanUpKind, .. var body] ? body : default;
 
-    /// <summary>True if nothing may change the members of the group between this command and its entry.</summary>
+    /// <summary>True for <see cref="Freeze"/>, which must be serialized with membership changes.</summary>
     public static bool IsFreeze(ReadOnlySpan<byte> command) => command is [0, FreezeKind];
 
-    /// <summary>Where the records of members and keyspaces are once the command is applied; the same object if it changes nothing.</summary>
-    /// <param name="command">What cannot be read changes nothing.</param>
-    /// <param name="voters">As of its entry.</param>
-    /// <param name="before">Where they were.</param>
-    /// <param name="store">Gets those that are taken over.</param>
+    /// <summary>
+    /// Applies a step of the cluster move, and returns the new location of the records. It returns the same object if
+    /// nothing changes.
+    /// </summary>
+    /// <param name="command">The command. An unknown one changes nothing.</param>
+    /// <param name="voters">The voters as of the command's entry.</param>
+    /// <param name="before">The location before the command.</param>
+    /// <param name="store">Receives the adopted records.</param>
     public static ClusterRecordsPlace Apply(ReadOnlySpan<byte> command, ImmutableArray<ReplicaPlace> voters, ClusterRecordsPlace before, IStoreWriter store)
     {
         if (command is [0, FreezeKind] && before is { State: ClusterRecordsState.Kept, Heirs.IsEmpty: true }) { return new(ClusterRecordsState.Frozen, voters); }
@@ -103,11 +111,11 @@ internal static partial class HostCommand
         return new(ClusterRecordsState.Kept, voters);
     }
 
-    /// <summary>The comparison as the command leaves it.</summary>
-    /// <param name="command">What cannot be read changes nothing: a peer may send anything.</param>
-    /// <param name="index">The entry that it came in.</param>
-    /// <param name="voters">As of that entry.</param>
-    /// <param name="last">The comparison as it was.</param>
+    /// <summary>Applies a command of a consistency check, and returns the check's new state.</summary>
+    /// <param name="command">The command. A peer may send anything, so a malformed one changes nothing.</param>
+    /// <param name="index">The index of the command's entry.</param>
+    /// <param name="voters">The voters as of that entry.</param>
+    /// <param name="last">The check's state before the command.</param>
     public static StateCheck? Apply(ReadOnlySpan<byte> command, LogIndex index, IEnumerable<ReplicaPlace> voters, StateCheck? last)
     {
         var reader = new ByteReader(command[1..]);

@@ -6,8 +6,8 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// What Replication keeps in a shard's store beside the machine's data, under keys that start with 0. It is flushed, sent in
-/// snapshots and lost or kept together with that data.
+/// The records that the replication layer keeps in a shard's store, under keys that start with 0. They are flushed and
+/// sent in snapshots atomically with the state machine's data.
 /// </summary>
 internal static class HostRecords
 {
@@ -20,16 +20,21 @@ internal static class HostRecords
     /// <summary>Key of the last comparison of replicas: a <see cref="StateCheck"/>.</summary>
     public static ReadOnlySpan<byte> CheckKey => [0, (byte)'C'];
 
-    /// <summary>Key of where the records of members and keyspaces are: a <see cref="ClusterRecordsPlace"/>.</summary>
+    /// <summary>Key of the <see cref="ClusterRecordsPlace"/>.</summary>
     public static ReadOnlySpan<byte> ClusterKey => [0, (byte)'B'];
 
-    /// <summary>Key of the standbys of the cluster's own group: n varuint, n x replica u64. Not there: it has none.</summary>
+    /// <summary>
+    /// Key of the cluster group's full members without a vote: n varuint, n x replica u64. It is absent if there are
+    /// none.
+    /// </summary>
     public static ReadOnlySpan<byte> StandbysKey => [0, (byte)'S'];
 
-    /// <summary>Key of the last split of the group that was decided: a <see cref="ShardSplit"/>.</summary>
+    /// <summary>Key of the last decision about a split: a <see cref="ShardSplit"/>.</summary>
     public static ReadOnlySpan<byte> SplitKey => [0, (byte)'H'];
 
-    /// <summary>Keys behind it, which begin with it, have the rows with which the new group's machine begins beside its slots; up to before this one.</summary>
+    /// <summary>
+    /// Upper bound of the keys with that prefix. They hold the rows outside the slots with which the new shard starts.
+    /// </summary>
     public static ReadOnlySpan<byte> SplitUpper => [0, (byte)'H' + 1];
 
     /// <summary>Key of the shard's <see cref="RestoreState"/>.</summary>
@@ -55,13 +60,16 @@ internal static class HostRecords
         return buffer[..AppliedKeyBytes];
     }
 
-    /// <summary>The index in such a key.</summary>
+    /// <summary>Reads the index from a key of <see cref="AppliedKey"/>.</summary>
     public static LogIndex AppliedIndexOf(ReadOnlySpan<byte> key) => new(BinaryPrimitives.ReadUInt64BigEndian(key[2..]));
 
-    /// <summary>Membership and places: version u8 | places | membership. A place: replica u64, node u64.</summary>
+    /// <summary>
+    /// Encodes the membership record: version u8 | places | membership. A place: replica u64, node u64.
+    /// </summary>
     public static void WriteMembership(ByteWriter writer, Membership membership, IReadOnlyDictionary<ReplicaId, NodeId> places)
     {
-        // Where former members and strangers live is known too, for answers to them, and nobody else's business.
+        // The table also has former members and unknown senders, so that they get replies. Those are local, and not
+        // stored.
         List<KeyValuePair<ReplicaId, NodeId>> members = [.. places.Where(place => membership.Contains(place.Key))];
         writer.U8(1);
         writer.VarUInt((ulong)members.Count);
@@ -86,7 +94,7 @@ internal static class HostRecords
         return MembershipCodec.TryDecode(ref reader, out membership) && reader.AtEnd;
     }
 
-    /// <summary>Members of the cluster's own group that have no vote there, and are full members of the cluster all the same; of other groups none.</summary>
+    /// <summary>Reads the cluster group's full members without a vote. Other groups have none.</summary>
     public static ImmutableSortedSet<ReplicaId> ReadStandbys(IStoreReader store)
     {
         if (!store.TryGet(StandbysKey, out ReadOnlySpan<byte> record)) { return []; }
@@ -97,14 +105,17 @@ internal static class HostRecords
         return [.. standbys];
     }
 
-    /// <summary>Writes them.</summary>
+    /// <summary>Encodes the record under <see cref="StandbysKey"/>.</summary>
     public static void WriteStandbys(ByteWriter writer, ImmutableSortedSet<ReplicaId> standbys)
     {
         writer.VarUInt((ulong)standbys.Count);
         foreach (ReplicaId standby in standbys) { writer.U64(standby.Value); }
     }
 
-    /// <summary>Context of a membership change: the places of the replicas it adds. The command that asked for it may follow.</summary>
+    /// <summary>
+    /// Encodes the context of a membership change: the nodes of the added replicas. The command that requested the
+    /// change may follow.
+    /// </summary>
     public static void WritePlaces(ByteWriter writer, ImmutableArray<ReplicaPlace> places)
     {
         writer.VarUInt((ulong)places.Length);
@@ -115,8 +126,8 @@ internal static class HostRecords
         }
     }
 
-    /// <summary>Reads a context; an empty one names no place.</summary>
-    /// <returns>The command that asked for the change, which is to be applied with it; null if there is none.</returns>
+    /// <summary>Reads a context into <paramref name="places"/>. An empty context adds nothing.</summary>
+    /// <returns>The command that requested the change, and is applied with it; null if there is none.</returns>
     public static QueuedCommand? ReadPlaces(ReadOnlyMemory<byte> context, SortedList<ReplicaId, NodeId> places)
     {
         if (context.IsEmpty) { return null; }

@@ -1,9 +1,11 @@
 namespace Quorate.Replication;
 
-/// <summary>A <see cref="HostCommand"/> that this node asks for itself. What came of it is found out by comparing.</summary>
+/// <summary>
+/// A command that the node proposes itself. The reply is ignored, because the state shows the result.
+/// </summary>
 internal sealed class HostRequest(Action<RequestOutcome> completed) : ProposeRequest
 {
-    /// <summary>True if it passes the commands that wait for a place in this leader's log.</summary>
+    /// <summary>True if the command goes to the front of the local leader's queue.</summary>
     public bool GoesFirst { get; init; }
 
     /// <inheritdoc/>

@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The replicas that wait to apply entries. It serves the keyspace that has used the least time for its weight, however
-/// many shards that has (start-time fair queueing; Goyal, Vin and Cheng, 1996).
+/// The replicas that wait to apply entries. The queue serves the keyspace that has used the least time for its weight,
+/// regardless of its number of shards (start-time fair queueing; Goyal, Vin and Cheng, 1996).
 /// </summary>
 internal sealed class ApplyQueue
 {
@@ -27,7 +27,7 @@ internal sealed class ApplyQueue
         account.Replicas.Enqueue(replica);
         if (account.Replicas.Count > 1) { return; }
 
-        // A keyspace saves up no time while it is idle.
+        // A keyspace earns no credit while it is idle.
         account.Used = Math.Max(account.Used, _virtualTime);
         account.Weight = keyspaces.LimitsOf(keyspace).Weight;
         _waiting.Enqueue(account, (account.Used, _order++));
@@ -51,7 +51,7 @@ internal sealed class ApplyQueue
         if (account.Replicas.Count > 0) { _waiting.Enqueue(account, (account.Used, _order++)); }
     }
 
-    /// <summary>Forgets the keyspaces that do not wait.</summary>
+    /// <summary>Drops the accounts of keyspaces that have no waiting replica.</summary>
     public void Trim()
     {
         foreach ((ShardId keyspace, Account account) in _accounts)

@@ -8,12 +8,12 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class ControlTurns(NodeCore node)
 {
-    private const int FirstPatienceTicks = 2; // The first of them may be almost over.
+    private const int FirstPatienceTicks = 2; // The first tick may be almost over.
 
     private readonly ImmutableArray<ShardLoop> _dataLoops = node.Loops[1..];
     private readonly List<Action> _work = [];
     private readonly List<ShardLoop> _late = [];
-    private bool _isAtRest = true; // The node opens at rest.
+    private bool _isAtRest = true; // No data loop runs while the node opens.
     private long? _deadline;
     private int _patience = FirstPatienceTicks;
 
@@ -36,7 +36,7 @@ internal sealed class ControlTurns(NodeCore node)
     /// <summary>The time that their work has taken. A gauge.</summary>
     public long Microseconds { get; private set; }
 
-    /// <summary>Runs the work now or in the next control turn. Equal delegates that wait run once.</summary>
+    /// <summary>Runs the work now or in the next control turn. Equal delegates are queued only once.</summary>
     public void Request(Action work)
     {
         if (IsAtRest) { Run(work); }
@@ -54,7 +54,7 @@ internal sealed class ControlTurns(NodeCore node)
         else if (node.Now >= _deadline) { GiveUp(); }
     }
 
-    // A loop that is ready does not wait for one that may be stalled.
+    // Resumes the loops that have paused while another one is still late, because that one may be stalled.
     private bool AreLateLoopsReady()
     {
         if (_late.Count == 0) { return true; }
@@ -65,7 +65,7 @@ internal sealed class ControlTurns(NodeCore node)
         return false;
     }
 
-    // The patience grows, because two loops with long turns might otherwise never pause at the same time.
+    // The timeout doubles, because two loops with long turns might otherwise never pause at the same time.
     private void GiveUp()
     {
         Probes.ControlPostponed.Hit();

@@ -5,14 +5,14 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Starts the first election of a new group without waiting for an election timeout. One of its first voters asks for
-/// pre-votes until a quorum has the group and answers. If that voter is missing, the others time out as usual.
+/// Starts the first election of a new group without waiting for an election timeout. One of the initial voters requests
+/// pre-votes until a quorum has created the group and answers. If that voter is down, the others time out as usual.
 /// </summary>
 internal sealed class FirstElections(ShardLoop loop)
 {
     private readonly List<(Replica Replica, long CreatedTick)> _waiting = [];
 
-    /// <summary>Takes a replica that was just created as one of its group's first voters.</summary>
+    /// <summary>Registers a replica that was just created as one of its group's initial voters.</summary>
     public void Add(Replica replica, ImmutableArray<ReplicaPlace> voters)
     {
         // The choice depends on the shard, so that the leaders are spread over the nodes.

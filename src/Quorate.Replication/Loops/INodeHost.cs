@@ -3,17 +3,19 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// What the environment does for one <see cref="ShardLoop"/>. Unless a member says otherwise, calls come from a turn of
-/// that loop or from a control turn. No call may block or call back.
+/// The environment of one <see cref="ShardLoop"/>. Unless a method's documentation says otherwise, it is called in a
+/// turn of that loop or in a control turn. No call may block or call back into the loop.
 /// </summary>
 public interface INodeHost
 {
     /// <summary>
-    /// A clock that says how long a turn has run. It decides only when work is done, and never a result.
+    /// A clock that measures how long a turn has run. It affects only when work is done, and never a result.
     /// </summary>
     long Microseconds => 0;
 
-    /// <summary>The clock that ticks carry. Unlike the ticks, it runs on while the machine is suspended.</summary>
+    /// <summary>
+    /// The monotonic clock of the ticks. Unlike their count, it advances while the machine is suspended.
+    /// </summary>
     long Milliseconds => 0;
 
     /// <summary>The time that a test has skipped since the node started.</summary>
@@ -22,9 +24,9 @@ public interface INodeHost
     /// <summary>True while a test moves the date by a time that the shards' clocks have already counted.</summary>
     bool IsSkipping => false;
 
-    /// <summary>Sends a frame to a peer: in order while a connection lasts, or not at all.</summary>
+    /// <summary>Sends a frame to a peer. Frames may be lost, but stay in order within one connection.</summary>
     /// <param name="to">The peer.</param>
-    /// <param name="frame">It is copied before this returns.</param>
+    /// <param name="frame">The frame, which is copied before the call returns.</param>
     /// <param name="isUrgent">True if it may overtake the frames that are not urgent.</param>
     void Send(NodeId to, ReadOnlyMemory<byte> frame, bool isUrgent);
 
@@ -41,8 +43,8 @@ public interface INodeHost
     IFiber NewFiber(Action work);
 
     /// <summary>
-    /// Asks for the memory of a large command, which another loop or a large read may hold. False: ask again at the
-    /// next tick.
+    /// Tries to reserve the memory for a large command, which another loop or a large read may hold. If it returns
+    /// false, the caller retries at the next tick.
     /// </summary>
     bool ClaimLargeMemory() => true;
 
@@ -54,14 +56,14 @@ public interface INodeHost
     /// <summary>Logs a change of state.</summary>
     void Report(NodeEvent change);
 
-    /// <summary>From now on, views of the shard may show more than before. It is called often.</summary>
+    /// <summary>Signals that new views of the shard may show a newer state. It is called often.</summary>
     void Published(ShardId shard);
 
     /// <summary>Reports the progress of a shard's log on this node. It is called often.</summary>
     /// <param name="shard">The shard.</param>
-    /// <param name="last">Its last entry.</param>
-    /// <param name="durable">Up to here it is on this node's disk.</param>
-    /// <param name="commit">Up to here a quorum has it, as far as this node knows.</param>
+    /// <param name="last">The index of the last entry.</param>
+    /// <param name="durable">The last index that is on this node's disk.</param>
+    /// <param name="commit">The commit index, as far as this node knows.</param>
     void Progressed(ShardId shard, LogIndex last, LogIndex durable, LogIndex commit)
     {
     }
@@ -77,7 +79,7 @@ public interface INodeHost
     void Post(Action action) => throw new NotSupportedException("this host has one loop");
 
     /// <summary>
-    /// Lets this data loop begin no turn until <see cref="Resume"/>. The system loop calls it, possibly many times.
+    /// Keeps this data loop from beginning a turn until <see cref="Resume"/>. The system loop may call it repeatedly.
     /// </summary>
     /// <returns>False if a turn still runs. The system loop then gets a turn when that one has ended.</returns>
     bool TryPause() => throw new NotSupportedException("this host has one loop");

@@ -8,12 +8,12 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class KeyspaceWindows(ShardLoop loop)
 {
-    private const int BusyFraction = 256; // Of the window: a leader with fewer bytes is not counted.
+    private const int BusyFraction = 256; // A leader with at most this fraction of the window is not busy.
 
     private Dictionary<ShardId, HashSet<ShardId>> _busy = [];
     private Dictionary<ShardId, HashSet<ShardId>> _wereBusy = [];
 
-    /// <summary>Returns the uncommitted bytes from which a leader must wait for a commit.</summary>
+    /// <summary>Returns the limit on a leader's uncommitted bytes, at which it must wait for a commit.</summary>
     /// <param name="leader">The leader.</param>
     /// <param name="bytes">The size of its uncommitted and waiting commands.</param>
     public long ShareOf(Replica leader, long bytes)
@@ -27,7 +27,9 @@ internal sealed class KeyspaceWindows(ShardLoop loop)
         return Math.Max(1, window * loop.Keyspaces.LimitsOf(keyspace).Weight / KeyspaceLimits.DefaultWeight / count);
     }
 
-    /// <summary>Begins a new count in each heartbeat interval. The last one stays valid meanwhile.</summary>
+    /// <summary>
+    /// Restarts the count of busy leaders in each heartbeat interval. The previous count stays in effect.
+    /// </summary>
     public void Tick()
     {
         if (loop.Now % loop.Config.Raft.HeartbeatTicks != 0) { return; }

@@ -4,7 +4,7 @@ using Quorate.Storage.Wal;
 
 namespace Quorate.Replication;
 
-/// <summary>Records for the log, and the messages that must wait until these are durable.</summary>
+/// <summary>A batch of WAL records, and the messages that must wait until the records are durable.</summary>
 public sealed class LogBatch
 {
     private readonly List<(Replica Replica, ulong Token, ImmutableArray<RaftMessage> Messages)> _promises = [];
@@ -13,7 +13,7 @@ public sealed class LogBatch
 
     internal LogBatch(LogLane lane, int loop, bool isSystem) => (_lane, Loop, IsSystem) = (lane, loop, isSystem);
 
-    /// <summary>What the host writes.</summary>
+    /// <summary>The records that the host writes.</summary>
     public WalBatch Records { get; } = new();
 
     /// <summary>The index of the loop to which the batch returns.</summary>
@@ -25,7 +25,7 @@ public sealed class LogBatch
     internal bool HasFollowUps => _promises.Count + _actions.Count > 0;
 
     /// <summary>
-    /// Notes on the syncing thread that it is durable, so that a slow loop is not taken for a slow disk.
+    /// Marks the batch as durable. The syncing thread calls it, so that a slow loop is not mistaken for a slow disk.
     /// </summary>
     public void NoteSynced() => _lane.Synced++;
 

@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// A sequence of batches that become durable in order. All records of a shard use one lane while the node runs, so none
-/// overtakes another. Batches of different lanes may.
+/// A sequence of WAL batches that become durable in order. All records of a shard use one lane while the node runs, so
+/// they are never reordered. Batches of different lanes may be reordered.
 /// </summary>
 internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
 {
@@ -21,13 +21,13 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
     /// <summary>The batch that takes new records.</summary>
     public LogBatch Open => _open ??= new(this, loop, isSystem);
 
-    /// <summary>The number of batches that the host has got. A gauge.</summary>
+    /// <summary>The number of batches that were handed to the host. A gauge.</summary>
     public long Submitted { get; private set; }
 
-    /// <summary>The number of those that the host has reported with <see cref="LogBatch.NoteSynced"/>.</summary>
+    /// <summary>The number of batches that the host has reported with <see cref="LogBatch.NoteSynced"/>.</summary>
     public long Synced { get; set; }
 
-    /// <summary>The number of those that are durable. A gauge.</summary>
+    /// <summary>The number of durable batches. A gauge.</summary>
     public long Durable => Math.Max(Synced, _returned);
 
     /// <summary>True if no batch is in flight.</summary>
@@ -36,7 +36,7 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
     /// <summary>True if <see cref="Submit"/> has something to do.</summary>
     public bool HasWork => !Open.Records.IsEmpty || Open.HasFollowUps;
 
-    /// <summary>Ends a large batch, so that an fsync can take a part of what waits.</summary>
+    /// <summary>Submits a large batch early, so that an fsync can take a part of the backlog.</summary>
     public void SubmitIfFull()
     {
         if (Open.Records.Bytes >= FullBytes) { Submit(); }
@@ -62,7 +62,7 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
         if (_spare.TryPop(out _open)) { _spareBytes -= _open.Records.Capacity; }
     }
 
-    /// <summary>Takes a durable batch back.</summary>
+    /// <summary>Runs the follow-ups of a batch that is now durable, and recycles the batch.</summary>
     public void Persisted(LogBatch batch)
     {
         Invariant.Holds(_inFlight.Dequeue() == batch, $"a batch of {batch.Records.Bytes} bytes came back out of order");

@@ -15,7 +15,7 @@ public sealed class LogQueue(NodeConfig config)
     /// <summary>The number of waiting batches.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Their size.</summary>
+    /// <summary>The total size of the waiting batches.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>Adds a batch.</summary>

@@ -11,9 +11,7 @@ internal sealed class LoopAssignment(ImmutableArray<ShardLoop> loops)
 {
     private ImmutableSortedDictionary<ShardId, ShardLoop> _loops = ImmutableSortedDictionary<ShardId, ShardLoop>.Empty;
 
-    /// <summary>
-    /// The shard's loop; null if it has had no replica here, and several loops could get it. Any thread.
-    /// </summary>
+    /// <summary>Returns the shard's loop; null if none has been assigned yet. Any thread.</summary>
     public ShardLoop? Of(ShardId shard) =>
         loops.Length == 1 || ShardLoop.IsSystemShard(shard) ? loops[0] : _loops.GetValueOrDefault(shard);
 
@@ -35,7 +33,7 @@ internal sealed class LoopAssignment(ImmutableArray<ShardLoop> loops)
         return loop;
     }
 
-    /// <summary>Forgets a shard that was deleted, and whose records the log has forgotten.</summary>
+    /// <summary>Removes the assignment of a deleted shard, once the WAL has dropped its records.</summary>
     public void Forget(ShardId shard)
     {
         if (!_loops.TryGetValue(shard, out ShardLoop? loop)) { return; }

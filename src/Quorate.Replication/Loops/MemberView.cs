@@ -17,7 +17,7 @@ internal sealed record MemberView(GivenUpFile GivenUp, ImmutableSortedDictionary
     /// <inheritdoc cref="NodeCore.Level"/>
     public int Level { get; init; }
 
-    /// <summary>True from the beginning of a graceful stop.</summary>
+    /// <summary>True once a graceful shutdown has begun.</summary>
     public bool IsStopping { get; init; }
 
     /// <inheritdoc cref="NodeCore.IsHeldBack"/>
@@ -26,7 +26,7 @@ internal sealed record MemberView(GivenUpFile GivenUp, ImmutableSortedDictionary
     /// <inheritdoc cref="NodeCore.AwaitsStandby"/>
     public bool AwaitsStandby { get; init; }
 
-    /// <summary>What the member's <see cref="StandbyFile"/> says.</summary>
+    /// <summary>The state in the member's <see cref="StandbyFile"/>.</summary>
     public StandbyState Standby { get; init; }
 
     /// <summary>True once a takeover has asked this standby member to seal its replicas.</summary>
@@ -49,7 +49,7 @@ internal sealed record MemberView(GivenUpFile GivenUp, ImmutableSortedDictionary
     public ImmutableSortedDictionary<ShardId, long> ReportedSizes { get; init; } =
         ImmutableSortedDictionary<ShardId, long>.Empty;
 
-    /// <summary>True if another member has been seen, so that it may hold what this one loses.</summary>
+    /// <summary>True if this member has met another one, which may be able to repair its replicas.</summary>
     public bool HasPeers => !Directories.IsEmpty;
 
     /// <summary>True if no frame may pass between this member and the peer.</summary>
@@ -61,7 +61,7 @@ internal sealed record MemberView(GivenUpFile GivenUp, ImmutableSortedDictionary
 }
 
 /// <summary>What a leader needs from the <see cref="AgreedClock"/> to stamp an entry.</summary>
-/// <param name="Base">The agreed Unix time less the monotonic time; null before the first tick.</param>
+/// <param name="Base">The agreed Unix time minus the monotonic time; null before the first tick.</param>
 /// <param name="IsConfirmed">See <see cref="AgreedClock.IsConfirmed"/>.</param>
 /// <param name="IsStarting">See <see cref="AgreedClock.IsStarting"/>.</param>
 internal readonly record struct ClockState(long? Base, bool IsConfirmed, bool IsStarting);

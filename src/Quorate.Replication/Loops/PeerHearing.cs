@@ -9,11 +9,11 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class PeerHearing(ShardLoop loop)
 {
-    // For each peer: since when it has not been silent, and when it last sent a frame.
+    // For each peer: the tick since which it has been heard without a gap, and the tick of its last frame.
     private readonly SortedDictionary<NodeId, (long Since, long Last)> _peers = [];
     private long _periods;
 
-    /// <summary>The peers that are heard. Each has a number that changes when it returns after a silence.</summary>
+    /// <summary>The live peers. Each has a number that changes when the peer returns after a silence.</summary>
     public ImmutableSortedDictionary<NodeId, long> Heard { get; private set; } =
         ImmutableSortedDictionary<NodeId, long>.Empty;
 
@@ -23,7 +23,7 @@ internal sealed class PeerHearing(ShardLoop loop)
     /// <summary>True if the member has sent a frame within an election timeout, and is still connected.</summary>
     public bool Hears(NodeId member) => member == loop.Config.Node || Heard.ContainsKey(member);
 
-    /// <summary>True if a peer is heard that was not heard all the time since that tick.</summary>
+    /// <summary>True if a peer is live, and has returned from a silence at or after this tick.</summary>
     public bool IsBackSince(NodeId peer, long tick) =>
         _peers.TryGetValue(peer, out (long Since, long Last) known) && known.Since >= tick && Hears(peer);
 
@@ -47,7 +47,7 @@ internal sealed class PeerHearing(ShardLoop loop)
         Heard = Heard.Remove(peer);
     }
 
-    /// <summary>On the system loop: a tick has passed.</summary>
+    /// <summary>On the system loop: expires the peers that have been silent for an election timeout.</summary>
     public void Expire()
     {
         foreach ((NodeId peer, (_, long last)) in _peers)
@@ -56,7 +56,7 @@ internal sealed class PeerHearing(ShardLoop loop)
         }
     }
 
-    /// <summary>On a data loop: takes over what the system loop hears.</summary>
+    /// <summary>On a data loop: copies the system loop's set of live peers.</summary>
     public void Follow(ImmutableSortedDictionary<NodeId, long> heard)
     {
         if (heard == Heard) { return; }

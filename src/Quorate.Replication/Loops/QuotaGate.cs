@@ -13,13 +13,13 @@ internal sealed class QuotaGate(ShardLoop loop)
     private const int ReportsPerQuota = 10;
     private const int MinReportedGrowth = 64 * 1024; // Bounds the rate of reports under a tiny quota.
 
-    private readonly Dictionary<ShardId, long> _totals = []; // Of sharded keyspaces, for one tick at most.
+    private readonly Dictionary<ShardId, long> _totals = []; // Caches sharded keyspaces for at most one tick.
 
     /// <summary>What a replica adds to the size of its keyspace.</summary>
     public static long ContentOf(Replica replica) => replica.Volume?.Size?.ContentBytes ?? replica.MeasureSize();
 
     /// <summary>True if a command must be refused because of its keyspace's quota.</summary>
-    /// <param name="replica">The replica that is to admit it.</param>
+    /// <param name="replica">The replica that would admit the command.</param>
     /// <param name="request">The command. One that another member has admitted is never refused.</param>
     /// <param name="waiting">The size of the commands that the replica has admitted and not applied yet.</param>
     public bool Refuses(Replica replica, ProposeRequest request, long waiting) =>

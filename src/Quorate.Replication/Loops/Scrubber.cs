@@ -27,7 +27,7 @@ internal sealed class Scrubber(ShardLoop loop)
         replica.Engine.BeginScrub();
     }
 
-    /// <summary>A tick has passed.</summary>
+    /// <summary>Starts the next scrub job if the rate limit allows it.</summary>
     /// <param name="sharers">The number of loops that share the rate.</param>
     public void Tick(int sharers)
     {
@@ -46,7 +46,7 @@ internal sealed class Scrubber(ShardLoop loop)
         if (!_isRunning && _allowance >= Math.Min(SliceBytes, rate) * 1000 && loop.Age >= _nextPassTick) { Continue(); }
     }
 
-    /// <summary>True while a pass is under way. A gauge.</summary>
+    /// <summary>True while a pass is in progress. A gauge.</summary>
     public bool IsInPass { get; private set; }
 
     private Replica? Readable(ShardId shard) => loop.Find(shard) is { IsBlank: false, Damage: null } one ? one : null;

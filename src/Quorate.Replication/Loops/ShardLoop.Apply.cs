@@ -5,7 +5,7 @@ namespace Quorate.Replication;
 /// <summary>Gives replicas their time to apply entries, and handles the damage that they find. See Damage.md.</summary>
 public sealed partial class ShardLoop
 {
-    /// <summary>A reader has found damage. A member without peers continues with what it can read.</summary>
+    /// <summary>Handles corruption that a reader has found. A member without peers keeps serving what it can.</summary>
     internal void Damaged(ShardId shard, CorruptFileException damage)
     {
         if (Find(shard) is not { IsBlank: false } replica || !replica.Uses(damage.FilePath)) { return; }
@@ -15,9 +15,9 @@ public sealed partial class ShardLoop
 
     /// <summary>Marks a replica as damaged. It is replaced as soon as the others hold all that it holds.</summary>
     /// <param name="replica">The replica.</param>
-    /// <param name="damage">What is wrong.</param>
-    /// <param name="canGoOn">False if its state is wrong, or cannot be continued.</param>
-    /// <exception cref="CorruptFileException">No other member could have what it lost.</exception>
+    /// <param name="damage">The corruption that was found.</param>
+    /// <param name="canGoOn">False if the replica's state is wrong, or it cannot apply further entries.</param>
+    /// <exception cref="CorruptFileException">The member has no peer that could repair the replica.</exception>
     internal void FoundDamage(Replica replica, CorruptFileException damage, bool canGoOn)
     {
         if (!View.HasPeers) { throw damage; }

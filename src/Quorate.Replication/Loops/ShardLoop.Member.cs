@@ -4,12 +4,12 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// All that a loop's replicas know about their member, and all that they say to it. They read a view and a few gauges,
-/// and they send notes.
+/// The only interface between a loop's replicas and their member. Replicas read a view and a few gauges, and send notes
+/// to the system loop.
 /// </summary>
 public sealed partial class ShardLoop
 {
-    private int _learnedLevel; // It counts until the view shows it.
+    private int _learnedLevel; // A level that this loop has learned, and that the view may not show yet.
 
     internal MemberView View { get; private set; }
 
@@ -34,13 +34,17 @@ public sealed partial class ShardLoop
     /// <summary>The agreed time as of the last tick; 0 before the first.</summary>
     internal long UnixMilliseconds => Now > 0 && View.Clock.Base is { } known ? Milliseconds + known : 0;
 
-    /// <summary>The agreed time for a new entry. It includes a suspension, after which no tick is due.</summary>
+    /// <summary>
+    /// The agreed time for a new entry. It includes any suspension of the machine since the last tick.
+    /// </summary>
     internal long StampMilliseconds =>
         UnixMilliseconds != 0 && TurnMilliseconds - Milliseconds > 2 * Config.TickMilliseconds
             ? UnixMilliseconds + (TurnMilliseconds - Milliseconds)
             : UnixMilliseconds;
 
-    /// <summary>True while a leader must not stamp an entry, because this member still asks for the time.</summary>
+    /// <summary>
+    /// True while a leader must not timestamp an entry, because the member is still polling the clocks.
+    /// </summary>
     internal bool AwaitsTime => Level >= FeatureLevel.AgreedTime && (View.Clock.IsStarting || Now == 0);
 
     /// <summary>The size of the logs in memory, on all loops.</summary>
@@ -49,7 +53,7 @@ public sealed partial class ShardLoop
     /// <summary>The bytes of replicas that this loop has sent to members that had none. A gauge.</summary>
     internal long MovedBytes { get; set; }
 
-    /// <summary>Takes a newer view, and acts on what has changed.</summary>
+    /// <summary>Switches to a newer view, and acts on what has changed.</summary>
     internal void Adopt(MemberView view)
     {
         MemberView old = View;
@@ -65,7 +69,8 @@ public sealed partial class ShardLoop
             foreach (Replica replica in Replicas) { replica.AllowCampaigns(); }
         }
 
-        // A full disk hands leaderships over only once. If the others are full too, leadership must not go round.
+        // A full disk triggers the transfers only once here. If the other disks are full too, leadership must not
+        // circle.
         if ((view.IsStopping && !old.IsStopping) || (view.DiskNearlyFull && !old.DiskNearlyFull)) { HandAllOver(); }
     }
 
@@ -92,10 +97,12 @@ public sealed partial class ShardLoop
         Note(() => _member.Level = Math.Max(_member.Level, level));
     }
 
-    /// <summary>The replica leads now, or knows other members than before.</summary>
+    /// <summary>
+    /// Notifies the member that the replica has become the leader, or that its membership has changed.
+    /// </summary>
     internal void MembersChanged(Replica replica) => Note(() => _member.MembersChanged(replica.Shard));
 
-    /// <summary>The replica was removed from its shard, and knows it.</summary>
+    /// <summary>Notifies the member that the replica has applied its own removal.</summary>
     internal void HasLeft(Replica replica)
     {
         Reconsider(replica.Shard);
@@ -111,11 +118,11 @@ public sealed partial class ShardLoop
     /// <summary>The replica's <see cref="StandbyGate"/> waits until another shard has applied more.</summary>
     internal void AwaitOthers(ShardId shard) => Note(() => _member.Standby.Await(shard));
 
-    /// <summary>That gate waits for shards on other standby members.</summary>
+    /// <summary>Sends the questions of a gate that waits for shards on other standby members.</summary>
     internal void AskRegion(ShardId shard, FactQuestion[] questions) =>
         Note(() => Array.ForEach(questions, question => _member.Standby.Questions.Ask(shard, question)));
 
-    /// <summary>A replica has applied more, which the gates of a standby member may wait for.</summary>
+    /// <summary>Retries the gates of a standby member, because a replica has applied more entries.</summary>
     internal void ReopenGates()
     {
         if (View.Standby != StandbyState.None) { Note(_member.Standby.ReopenGates); }
@@ -137,14 +144,14 @@ public sealed partial class ShardLoop
     internal bool ShareVotes(Replica keeper, NodeId with = default, NodeId without = default) =>
         _member.Runner is { } runner && Map.Placements is { } table && runner.ShareVotes(keeper, table, with, without);
 
-    /// <summary>True if a piece of a snapshot may be sent now. Shards that all members hold are not held up.</summary>
+    /// <summary>True if a snapshot chunk may be sent now. Shards that all members hold are not rate-limited.</summary>
     internal bool MaySend(ShardId shard, int bytes) =>
         Config.Placement is null || Map.Placements?.Find(shard) is not { Copies: > 0 }
         || _member.Moves.TryTake(Index, bytes);
 
     /// <summary>
-    /// True if other members continue the commands of a replica that has left. Those for the cluster's own shard end
-    /// here, because doors complete their replies from this node's map, which a removed member no longer gets.
+    /// True if other members can take over the commands of a replica that has left. Commands for the cluster group fail
+    /// instead, because doors complete their replies from this node's map, which a removed member no longer receives.
     /// </summary>
     internal bool GoesOnElsewhere(ShardId shard) => shard != ShardId.Cluster && !Keyspaces.IsDeleted(shard);
 

@@ -46,7 +46,9 @@ public sealed partial class ShardLoop
     /// <summary>The number of its replicas. Any thread.</summary>
     public int ReplicaCount { get; private set; }
 
-    /// <summary>True while all replicas sleep. The host may then run <see cref="TicksBeforeHeartbeat"/> late.</summary>
+    /// <summary>
+    /// True while all replicas sleep. The host may then delay <see cref="TicksBeforeHeartbeat"/> ticks.
+    /// </summary>
     public bool IsDormant =>
         Sleep.IsIdle && IsLogIdle && !View.IsStopping && !(IsSystem && _member.ControlTurns.HasWork);
 
@@ -56,7 +58,9 @@ public sealed partial class ShardLoop
     /// <summary>True if the node is stopping, and the loop has nothing left to hand over or to persist.</summary>
     public bool IsReadyToStop => View.IsStopping && IsLogIdle && !Replicas.Any(static one => one.HoldsLeadership);
 
-    /// <summary>True if the last flush has used up its time, so that a borrowed thread should not go on.</summary>
+    /// <summary>
+    /// True if the last flush used up its time budget, so that a borrowed thread should leave the loop.
+    /// </summary>
     public bool IsBusy { get; private set; }
 
     /// <summary>True if a control turn has left work for the next flush.</summary>
@@ -70,8 +74,8 @@ public sealed partial class ShardLoop
     internal long Now { get; private set; }
 
     /// <summary>
-    /// The same, plus the ticks that a test has skipped. Periodic work follows it. Timeouts do not, because no peer
-    /// could answer during a skip.
+    /// <see cref="Now"/> plus the ticks that a test has skipped. Periodic work uses this clock. Timeouts do not,
+    /// because no peer could answer during a skip.
     /// </summary>
     internal long Age { get; private set; }
 
@@ -84,7 +88,7 @@ public sealed partial class ShardLoop
     /// <summary>Its replicas, including tombstones, ordered by shard.</summary>
     internal IEnumerable<Replica> Replicas => _member.Replicas.Where(replica => replica.Loop == this);
 
-    /// <summary>How often a flush has looked at a replica.</summary>
+    /// <summary>The number of times that a flush has visited a replica.</summary>
     internal long Visits { get; private set; }
 
     internal int AssignedShards { get; set; }
@@ -116,12 +120,12 @@ public sealed partial class ShardLoop
 
     private bool IsLogIdle => SystemLog.IsIdle && DataLog.IsIdle;
 
-    /// <summary>True for the cluster's own shard and that of <c>default</c>, which go before all others.</summary>
+    /// <summary>True for the cluster group and the shard of <c>default</c>, which have priority.</summary>
     public static bool IsSystemShard(ShardId shard) => shard == ShardId.First || shard == ShardId.Cluster;
 
     /// <summary>
-    /// Begins a turn. The host must have taken the turn's requests before, so that each of them sees all that was
-    /// acknowledged before it was sent.
+    /// Begins a turn. The host must have dequeued the turn's requests already, so that each of them sees everything
+    /// that was acknowledged before it was sent.
     /// </summary>
     public void BeginTurn()
     {
@@ -130,7 +134,7 @@ public sealed partial class ShardLoop
         Adopt(_member.View);
     }
 
-    /// <summary>A tick has passed.</summary>
+    /// <summary>Advances the loop and its replicas by one tick.</summary>
     /// <param name="unixMilliseconds">This member's wall clock, which is one vote of the agreed clock.</param>
     /// <param name="milliseconds">
     /// A monotonic clock that counts all time, including pauses whose ticks were skipped. It gives the age of reads.
@@ -159,7 +163,7 @@ public sealed partial class ShardLoop
         _applies.Trim();
     }
 
-    /// <summary>Takes a command. Followers forward it, and it takes effect at most once.</summary>
+    /// <summary>Proposes a command. A follower forwards it to the leader, and it takes effect at most once.</summary>
     public void Propose(ProposeRequest request)
     {
         Invariant.Holds(
@@ -177,7 +181,7 @@ public sealed partial class ShardLoop
         else if (request.Identity is not null || !TryGoOn(request, replica)) { request.Reject(RequestOutcome.NoShard); }
     }
 
-    /// <summary>Takes a read that <see cref="NodeCore.ReadNear"/> could not answer.</summary>
+    /// <summary>Queues a read that <see cref="NodeCore.ReadNear"/> could not serve.</summary>
     public void Read(ReadRequest request)
     {
         bool isDeleted = request.Level.Kind == ReadKind.Session && Keyspaces.IsDeleted(request.Shard);
@@ -194,9 +198,9 @@ public sealed partial class ShardLoop
     /// <summary>A batch that was given to <see cref="INodeHost.Persist"/> is durable.</summary>
     public void Persisted(LogBatch batch) => (batch.IsSystem ? SystemLog : DataLog).Persisted(batch);
 
-    /// <summary>A job has run.</summary>
+    /// <summary>Completes a job that the host has run.</summary>
     /// <param name="job">The job.</param>
-    /// <param name="failure">What it threw, or null. A failure that the node cannot survive is thrown again.</param>
+    /// <param name="failure">The job's exception, or null. A fatal one is thrown again.</param>
     public void JobDone(NodeJob job, Exception? failure)
     {
         if (!_isClosed) { ((CoreJob)job).Finished(failure); }
@@ -236,7 +240,7 @@ public sealed partial class ShardLoop
 
     internal LogLane LogOf(ShardId shard) => IsSystemShard(shard) ? SystemLog : DataLog;
 
-    /// <summary>Takes a replica that has been opened.</summary>
+    /// <summary>Adds a replica that has been opened.</summary>
     internal void Add(Replica replica)
     {
         _replicas.Add(replica.Shard, replica);
@@ -264,10 +268,12 @@ public sealed partial class ShardLoop
     /// <summary>Remembers the numbers that a replica has used, because its shard may return to this node.</summary>
     internal void KeepNumbers(Replica departed) => _departed[departed.Shard] = departed.Used;
 
-    /// <summary>What the shard's last replica here has used; nothing if none has left in this run.</summary>
+    /// <summary>
+    /// The numbers that the shard's previous replica has used; the default if none has left in this run.
+    /// </summary>
     internal UsedNumbers UsedOf(ShardId shard) => _departed.GetValueOrDefault(shard);
 
-    /// <summary>Lets the next flush look at a replica.</summary>
+    /// <summary>Schedules a visit of the replica in the next flush.</summary>
     internal void MarkDirty(Replica replica)
     {
         if (replica.IsDirty) { return; }
@@ -295,23 +301,25 @@ public sealed partial class ShardLoop
     internal void ReportAlarming(ShardId shard, string name, string detail) =>
         Host.Report(new(shard, name, detail) { IsAlarming = true });
 
-    /// <summary>An id that no other stream or life of a replica has, on any loop, in this run or another.</summary>
+    /// <summary>
+    /// Returns an id for a snapshot stream or a replica's incarnation. It is unique across loops and runs.
+    /// </summary>
     internal ulong NextStream() =>
         unchecked(Session + (((++_streams * (ulong)Config.Loops) + (ulong)Index) * 0x9E3779B97F4A7C15));
 
     /// <summary>An id for a new member. It is random, so that none is ever used again.</summary>
     internal NodeId FreshNode() => Config.FreshNode?.Invoke() ?? new(Math.Max(1, _random.Next()));
 
-    /// <summary>Frees what the loop keeps for the next request.</summary>
+    /// <summary>Frees the buffers that the loop keeps for the next request.</summary>
     internal void Rest()
     {
-        SparePieces.Trim(); // The first call frees what was not needed lately, and the second all the rest.
+        SparePieces.Trim(); // The first call frees the chunks that were not used recently, and the second the rest.
         SparePieces.Trim();
         SystemLog.Rest();
         DataLog.Rest();
     }
 
-    /// <summary>Stops for good, before the node closes the replicas.</summary>
+    /// <summary>Stops the loop permanently, before the node closes the replicas.</summary>
     internal void Close()
     {
         (View, _isClosed) = (View with { IsStopping = true }, true);

@@ -4,8 +4,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Ticks a loop's replicas that are awake. For the sleeping ones it replaces their heartbeats: it names the peers that
-/// need a sign of life, and checks now and then whether a replica must wake. See Sleep.md.
+/// Ticks a loop's replicas that are awake. For the sleeping ones, it lists the peers that need keepalives in place of
+/// heartbeats, and periodically checks whether a replica must wake. See Sleep.md.
 /// </summary>
 internal sealed class SleepWatch(ShardLoop loop)
 {
@@ -25,7 +25,7 @@ internal sealed class SleepWatch(ShardLoop loop)
     /// <summary>True if all replicas sleep, and none waits for a flush.</summary>
     public bool IsIdle => _awake.Count + _toFlush.Count == 0;
 
-    /// <summary>The peers that need a sign of life for this loop's replicas. A gauge.</summary>
+    /// <summary>The peers that need keepalives for this loop's replicas. A gauge.</summary>
     public ImmutableArray<NodeId> Companions { get; private set; } = [];
 
     /// <summary>How often a sleeping replica has closed its files. A gauge.</summary>
@@ -39,7 +39,7 @@ internal sealed class SleepWatch(ShardLoop loop)
         _awake.Add(replica);
     }
 
-    /// <summary>The replica sends nothing, so the member sends signs of life to its peers.</summary>
+    /// <summary>Adds the peers of a replica that sends no messages to those that get keepalives.</summary>
     public void Accompany(Replica replica)
     {
         foreach (NodeId member in replica.Sleep.Companions) { _companions.Add(member); }
@@ -59,7 +59,7 @@ internal sealed class SleepWatch(ShardLoop loop)
         foreach (Replica replica in _awake) { replica.Quiet.End(); }
     }
 
-    /// <summary>A tick has passed.</summary>
+    /// <summary>Ticks the replicas that are awake, and checks some of the sleeping ones.</summary>
     public void Tick()
     {
         for (int i = 0; i < _awake.Count; i++)

@@ -14,7 +14,7 @@ internal sealed class WriteMemory(NodeConfig config)
 
     private readonly List<Replica> _holders = []; // Also sleeping ones, which flush only after some seconds.
     private long _ticks;
-    private long _share = long.MaxValue; // Of half the budget, for each replica that uses a notable part of it.
+    private long _share = long.MaxValue; // Half of the budget, divided among the large memtable users.
     private int _pressure;
     private (int Holders, long Unflushed, int Writers, int Logs) _use; // Gauges.
 
@@ -28,8 +28,8 @@ internal sealed class WriteMemory(NodeConfig config)
     public bool IsShort => _pressure > 0;
 
     /// <summary>
-    /// How far a replica's flushes and merges are behind, in thousandths of what refuses writes. When the node is short
-    /// of memory, that counts only against the replicas that hold more than their share.
+    /// How far a replica's flushes and compactions are behind, from 0 to 1,000, at which writes are refused. A shortage
+    /// of memory on the node counts only against the replicas that exceed their share.
     /// </summary>
     public int PressureOn(Replica replica) => Math.Max(MemoryPressureOn(replica), replica.Engine.Pressure);
 
@@ -58,7 +58,7 @@ internal sealed class WriteMemory(NodeConfig config)
 
         long half = budget / 2;
         _use.Holders = _holders.Count;
-        long notable = half / 2 / Math.Max(1, Total(loops).Holders); // All smaller holders have a quarter at most.
+        long notable = half / 2 / Math.Max(1, Total(loops).Holders); // Smaller holders sum to at most a quarter.
         (long unflushed, int writers, int logs) = (0, 0, 0);
         foreach (Replica replica in _holders)
         {
@@ -74,7 +74,7 @@ internal sealed class WriteMemory(NodeConfig config)
         long logShare = half / Math.Max(1, logs);
         RetainBytes = Math.Min(config.LogRetainBytes, logShare);
 
-        // It rises from three fifths of the budget on, as that of a single engine does with four waiting memtables.
+        // The pressure rises from three fifths of the budget on, like that of one engine with four immutable memtables.
         _pressure = (int)Math.Clamp((unflushed - (budget / 5 * 3)) * 1000 / (budget / 5 * 2), 0, 1000);
         if (unflushed <= half && RetainBytes == config.LogRetainBytes) { return; }
         foreach (Replica replica in _holders)

@@ -3,7 +3,7 @@ using Quorate.Raft;
 
 namespace Quorate.Replication;
 
-/// <summary>The requests that wait for another member to take over the leadership.</summary>
+/// <summary>The pending requests to transfer leadership to another member (Raft thesis, section 3.10).</summary>
 internal sealed class HandOverQueue(ShardLoop loop, Replica replica, RaftCore raft)
 {
     // Invariant: a request is completed exactly when it leaves this list. The replica stays awake while one is listed.
@@ -34,7 +34,7 @@ internal sealed class HandOverQueue(ShardLoop loop, Replica replica, RaftCore ra
             return;
         }
 
-        // Raft gives the target one election timeout. The second one is for the news to reach this replica.
+        // Raft gives the target one election timeout. The second one lets this replica learn of the new leader.
         request.DeadlineTick = replica.Now + (2 * replica.Config.Raft.ElectionTicks);
         _waiting.Add(request);
         if (loop.Config.Placement?.SpreadsLeadersAt(loop.Level) == true) { raft.PinLeadership(target); }
@@ -76,7 +76,7 @@ internal sealed class HandOverQueue(ShardLoop loop, Replica replica, RaftCore ra
         }
     }
 
-    // A new leader would begin a snapshot again.
+    // A new leader would have to restart a snapshot transfer.
     private bool IsBusy() => !raft.Status.Transferee.IsNone || replica.Splits.PinsMembers
         || raft.Status.Followers.Any(one => one.State == ProgressState.Snapshot && replica.Peers.Hears(one.Id));
 

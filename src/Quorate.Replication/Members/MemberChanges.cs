@@ -144,7 +144,7 @@ internal sealed class MemberChanges(
             ReplicaId member = Members.ReplicaOn(step.Node);
             if (member.IsNone)
             {
-                // A node is new in the cluster when it is added here, so its number is new among the replicas too.
+                // The node is new to the cluster, so its id is unused as a replica id too.
                 member = new ReplicaId(step.Node.Value);
                 places.Add(new ReplicaPlace(member, step.Node));
             }

@@ -4,8 +4,9 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Proposes the machine's <see cref="IStateMachine.ReachNotice"/> when this replica begins to lead, and whenever it
-/// stops hearing a member. A member that was left out tells the machine itself that it is back.
+/// Proposes the state machine's <see cref="IStateMachine.ReachNotice"/> when this replica becomes the leader, and
+/// whenever a member becomes unreachable. A member that a notice has omitted announces its return to the state machine
+/// itself.
 /// </summary>
 internal sealed class ReachWatch(ShardLoop loop, Replica replica)
 {
@@ -19,7 +20,9 @@ internal sealed class ReachWatch(ShardLoop loop, Replica replica)
     private bool IsWatching =>
         replica.Role == Role.Leader && !replica.IsHalted && loop.Level >= FeatureLevel.FifthRelease;
 
-    /// <summary>Runs in a tick that has no visit yet. Returns true if <see cref="Check"/> needs one.</summary>
+    /// <summary>
+    /// Runs in a tick for which no visit is scheduled. Returns true if <see cref="Check"/> needs one.
+    /// </summary>
     public bool Tick()
     {
         if (IsWatching && HasChanged()) { return true; }
@@ -80,12 +83,13 @@ internal sealed class ReachWatch(ShardLoop loop, Replica replica)
 
     private void Report(NodeId[] reachable) => _unreported = [.. reachable.Intersect(_unreported ?? reachable)];
 
-    // Followers send each other nothing, so a new leader can at first judge only their nodes.
+    // Followers exchange no messages, so a new leader can at first only check whether their nodes are live.
     private bool Hears(ReplicaId other) => other == replica.Id || (replica.Peers.HearsNodeOf(other)
         && (replica.Peers.Hears(other)
             || (other != _lastLeader && loop.Now - _leadsSince <= loop.Config.Raft.ElectionTicks)));
 
-    // No leader may have seen it. A follower believes in a dead leader for up to two election timeouts.
+    // The restart may have happened while no leader was watching. A follower takes up to two election timeouts to
+    // notice that its leader is dead.
     private bool MayHaveRestarted(NodeId member) =>
         _lastLeader.IsNone || loop.Hearing.IsBackSince(member, _lastLedAt - (2 * loop.Config.Raft.ElectionTicks));
 }

@@ -4,7 +4,7 @@ using Quorate.Raft;
 
 namespace Quorate.Replication;
 
-/// <summary>Which other replicas of its group a replica hears, and how much of a leader's log they hold.</summary>
+/// <summary>Tracks which other replicas of the group are reachable, and how far they have replicated the log.</summary>
 internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raft)
 {
     public const int MaxMissingEntries = 256; // Under load, some entries are always in flight.

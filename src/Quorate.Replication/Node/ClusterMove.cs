@@ -4,12 +4,13 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Moves the records of members and keyspaces from the first shard to the cluster's own group, once all members know how. Remembers no step: whoever leads compares, and
-/// proposes the next one. ClusterMove.md has the steps, and why a crash between any two of them does no harm.
+/// Moves the member and keyspace records from the first shard to the cluster group, once all members support that. It
+/// stores no progress: each leader derives the next step from the state of the two groups. ClusterMove.md lists the
+/// steps, and explains why a crash between any two of them is safe.
 /// </summary>
 internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
 {
-    /// <summary>A tick has passed.</summary>
+    /// <summary>Proposes the next step of the move, if one is due.</summary>
     public void Tick()
     {
         if (node.Config.ClusterMachine == 0 || node.IsStopping) { return; }
@@ -50,7 +51,8 @@ internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
         else if (node.Find(ShardId.Cluster) is { Role: Role.Leader } cluster && !cluster.Membership.IsJoint
             && GroupChange.IsDone(cluster.Members.Placements, first.Members.Placements))
         {
-            cluster.AskToMove(first.Adoption); // With the learners, who have joined it like a keyspace's group.
+            // The learners have joined the new group too, as they join a keyspace's group.
+            cluster.AskToMove(first.Adoption);
         }
     }
 }

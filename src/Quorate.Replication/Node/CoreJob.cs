@@ -2,13 +2,15 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>A job of a replica: <see cref="NodeJob.Run"/> elsewhere, then <see cref="Finished"/> on the loop.</summary>
+/// <summary>
+/// A job that calls <see cref="NodeJob.Run"/> on a job thread, and then <see cref="Finished"/> on the loop.
+/// </summary>
 internal abstract class CoreJob : NodeJob
 {
     public abstract void Finished(Exception? failure);
 }
 
-/// <summary>Work on files given as two functions: one for any thread, one for the loop.</summary>
+/// <summary>A job made of two delegates: the file I/O for a job thread, and its completion for the loop.</summary>
 internal sealed class FileJob(string name, Action run, Action<Exception?> finished) : CoreJob
 {
     public override string Name => name;
@@ -17,6 +19,6 @@ internal sealed class FileJob(string name, Action run, Action<Exception?> finish
 
     public override void Finished(Exception? failure) => finished(failure);
 
-    /// <summary>What the disk may do to a job that the node survives; anything else is a bug or damage and stops it.</summary>
+    /// <summary>True for a transient disk error. Any other failure means a bug, corruption or a failed disk.</summary>
     public static bool IsSurvivable(Exception? failure) => failure is DiskException { Fault: DiskFault.Full or DiskFault.TooManyFiles or DiskFault.InUse };
 }

@@ -22,7 +22,7 @@ public sealed partial class NodeCore
         return files.Prepend(new(NodeIdentity.FileName, IsConstant: true));
     }
 
-    /// <summary>False if the node has given the file up, and may have deleted it. Any thread.</summary>
+    /// <summary>False if the node no longer uses the file, and may have deleted it. Any thread.</summary>
     public bool Requires(RequiredFile file) =>
         file.Owner is not { } owner || (Observe(owner.Shard) == owner && FilesOf(owner).Contains(file));
 

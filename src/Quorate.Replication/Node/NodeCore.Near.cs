@@ -2,29 +2,33 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>What the thread of a reader does, step by step. Between two steps it may stand still for as long as the system likes.</summary>
+/// <summary>The steps of a reader's thread. The thread may be suspended for any time between two steps.</summary>
 public interface IReaderThread
 {
-    /// <summary>Opens a view of what the node has applied; null: it has nothing to show.</summary>
+    /// <summary>Opens a view of the node's applied state; null if the node cannot serve the shard.</summary>
     IReadView? Open(ShardId shard);
 
     /// <summary>Reads the monotonic clock that <see cref="ShardLoop.Tick"/> gets.</summary>
     long Milliseconds { get; }
 }
 
-/// <summary>What a node has found without asking others.</summary>
-/// <param name="View">A view that is fresh enough, to be disposed by the receiver. Null: it cannot tell; <see cref="NodeCore.Read"/> can.</param>
-/// <param name="Served">What the view is.</param>
-/// <param name="IsAging">Soon it will not be able to tell: the host calls <see cref="NodeCore.Renew"/>.</param>
+/// <summary>The result of an attempt to serve a read without contacting other members.</summary>
+/// <param name="View">
+/// A view that is fresh enough, which the receiver must dispose. If it is null, use <see cref="NodeCore.Read"/>.
+/// </param>
+/// <param name="Served">The consistency level of the view.</param>
+/// <param name="IsAging">
+/// True if the proof of freshness expires soon, so that the host should call <see cref="NodeCore.Renew"/>.
+/// </param>
 public readonly record struct NearRead(IReadView? View, ServedLevel Served, bool IsAging);
 
-// Reads that this node can answer by itself, on the threads of those who read.
+// Reads that this node serves locally, on the readers' own threads.
 public sealed partial class NodeCore
 {
-    // Entries are counted from a round that was asked for within so many milliseconds.
+    // The maximum age, in milliseconds, of the ReadIndex round against which missing entries are counted.
     private const long OldestCount = 1000;
 
-    /// <summary>Opens a view of what this node has applied; null if it has nothing to show. Any thread.</summary>
+    /// <summary>Opens a view of this node's applied state; null if it cannot serve the shard. Any thread.</summary>
     /// <exception cref="ObjectDisposedException">The state was just replaced by a snapshot: call again.</exception>
     public IReadView? OpenLocalView(ShardId shard) =>
         Peek(shard) is { IsBlank: false, IsHalted: false, IsBehindRestore: false } replica
@@ -38,10 +42,12 @@ public sealed partial class NodeCore
     /// <summary>The copy of the cluster's users in this node's replica; null without one. Any thread.</summary>
     public AccessMark? AccessOf(ShardId shard) => WithState(shard)?.Access;
 
-    /// <summary>Opens a view that is as fresh as the level demands, if that can be told without waiting. Any thread.</summary>
+    /// <summary>
+    /// Opens a view that meets the consistency level, if that can be proved without waiting. Any thread.
+    /// </summary>
     /// <param name="shard">The shard.</param>
-    /// <param name="level">Any but linearizable.</param>
-    /// <param name="thread">The caller's.</param>
+    /// <param name="level">Any level except linearizable.</param>
+    /// <param name="thread">The calling thread.</param>
     /// <exception cref="ObjectDisposedException">The state was just replaced by a snapshot: call again.</exception>
     public NearRead ReadNear(ShardId shard, in ReadLevel level, IReaderThread thread)
     {
@@ -49,7 +55,7 @@ public sealed partial class NodeCore
         IReadView? view = thread.Open(shard);
         if (view is null || level.Kind == ReadKind.Local) { return new(view, new(ReadKind.Local, 0), IsAging: false); }
 
-        // Only now: whatever has held this thread up since makes the view look older than it is, never younger.
+        // The clock is read after the view is opened, so that a pause of this thread can only overstate the staleness.
         long now = thread.Milliseconds;
         bool isGood = false;
         try
@@ -74,14 +80,14 @@ public sealed partial class NodeCore
         && table.Find(replica.Shard)?.PartOf(replica.Id) == ReplicaPart.None
         && map.Members.Any(member => member.Node == Config.Node);
 
-    // How old the view is at most, or how many entries it lacks at most; more than anybody allows if nothing proves it.
+    // Bounds the view's staleness, in milliseconds or in entries. Without a proof, the bound is long.MaxValue.
     private NearRead Judge(IReadView view, ShardId shard, in ReadLevel level, long now)
     {
         long behind = long.MaxValue;
         bool isAging = false;
         if (_replicas.TryGetValue(shard, out Replica? replica) && replica.LastRound is { } last)
         {
-            long age = Math.Max(0, now - last.AskedAt) + 1; // Both are cut to whole milliseconds.
+            long age = Math.Max(0, now - last.AskedAt) + 1; // Both times are truncated to whole milliseconds.
             if (level.Kind == ReadKind.BoundedEntries)
             {
                 if (age <= OldestCount) { behind = last.Index > view.AppliedIndex ? last.Index - view.AppliedIndex : 0; }

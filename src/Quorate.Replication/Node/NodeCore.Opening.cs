@@ -4,7 +4,9 @@ using Quorate.Storage.Wal;
 
 namespace Quorate.Replication;
 
-/// <summary>From a data directory to replicas: those that were there, many at once, and those that a new node begins with.</summary>
+/// <summary>
+/// Opens a data directory: its existing replicas in parallel, and then the initial replicas of a new node.
+/// </summary>
 public sealed partial class NodeCore
 {
     /// <summary>The directory of the log, within the data directory.</summary>
@@ -19,20 +21,18 @@ public sealed partial class NodeCore
     /// Opens the data directory (created if empty): checks its identity, opens log and engines, replays.
     /// </summary>
     /// <param name="files">The data directory.</param>
-    /// <param name="config">What the node is.</param>
+    /// <param name="config">The node's configuration.</param>
     /// <param name="hosts">Gives the host of each loop. The node calls none of them before this returns.</param>
     /// <param name="session">
     /// Identifies this run of the node in the deduplication of retried commands; never used before by any node.
     /// </param>
-    /// <param name="random">Election timeouts.</param>
+    /// <param name="random">Randomizes election timeouts and new ids.</param>
     /// <param name="log">The opened log: the host writes the batches to it.</param>
     /// <exception cref="WrongDataDirectoryException">
     /// It belongs to another cluster or node, or to a format this build does not know. Nothing was changed.
     /// </exception>
-    /// <exception cref="CorruptFileException">
-    /// Something durable does not read back as written. Nothing was dropped.
-    /// </exception>
-    /// <exception cref="DiskException">The disk refused.</exception>
+    /// <exception cref="CorruptFileException">A file is corrupt. No data was dropped.</exception>
+    /// <exception cref="DiskException">A disk operation failed.</exception>
     public static NodeCore Open(
         IFileSystem files, NodeConfig config, Func<int, INodeHost> hosts, ulong session, Prng random,
         out WriteAheadLog log)
@@ -54,8 +54,8 @@ public sealed partial class NodeCore
         WriteAheadLog? opened = null;
         try
         {
-            // The shards that are there first: opening the log begins a segment, and a node that is damaged and started again and
-            // again must not fill its disk with them. New shards after it: see CheckHasLog.
+            // Existing shards are opened before the WAL begins a new segment, so that a damaged node in a restart loop
+            // does not fill its disk with segments. New shards are created after the WAL; see CheckHasLog.
             node.Standby.Open();
             node.StartWait.Begin();
             opened = WriteAheadLog.Open(files, WalDirectory, options, node.OpenReplicas);
@@ -75,9 +75,9 @@ public sealed partial class NodeCore
         return node;
     }
 
-    /// <summary>Looks whose data a directory holds, without opening it; null if it is new.</summary>
-    /// <exception cref="WrongDataDirectoryException">It is of a format that this build does not know.</exception>
-    /// <exception cref="CorruptFileException">It does not read back as written.</exception>
+    /// <summary>Reads the owner of a data directory without opening it; null if the directory is new.</summary>
+    /// <exception cref="WrongDataDirectoryException">This build does not know the directory's format.</exception>
+    /// <exception cref="CorruptFileException">The identity file is corrupt.</exception>
     public static DirectoryOwner? OwnerOf(IFileSystem files)
     {
         ArgumentNullException.ThrowIfNull(files);
@@ -92,7 +92,7 @@ public sealed partial class NodeCore
     }
 
     /// <summary>The member that reported that this directory's member was given up; null if none did.</summary>
-    /// <exception cref="CorruptFileException">The record does not read back as written.</exception>
+    /// <exception cref="CorruptFileException">The file is corrupt.</exception>
     public static NodeId? GivenUpBy(IFileSystem files)
     {
         ArgumentNullException.ThrowIfNull(files);
@@ -100,7 +100,7 @@ public sealed partial class NodeCore
     }
 
     /// <summary>The <see cref="GivenUpMembers"/> of a data directory that is not open.</summary>
-    /// <exception cref="CorruptFileException">The record does not read back as written.</exception>
+    /// <exception cref="CorruptFileException">The file is corrupt.</exception>
     public static ImmutableSortedSet<NodeId> MembersGivenUp(IFileSystem files)
     {
         ArgumentNullException.ThrowIfNull(files);
@@ -108,7 +108,7 @@ public sealed partial class NodeCore
     }
 
     /// <summary>Records durably that the member of a data directory that is not open was given up.</summary>
-    /// <exception cref="DiskException">The disk refused.</exception>
+    /// <exception cref="DiskException">A disk operation failed.</exception>
     public static void RecordGivenUp(IFileSystem files, NodeId by)
     {
         ArgumentNullException.ThrowIfNull(files);
@@ -137,19 +137,20 @@ public sealed partial class NodeCore
         ReplicaStore.CheckHasAll(Files, recovery);
         var recovered = recovery.Shards.ToDictionary(static shard => shard.Shard);
 
-        // Whoever keeps the map comes before those that it tells of: what it is done with is so on disk.
+        // The shards that store the map are opened first, because the flushed map decides which other replicas are
+        // gone.
         foreach (IGrouping<int, ShardId> next in ReplicaStore.List(Files).GroupBy(static shard => shard == ShardId.Cluster ? 0 : shard == ShardId.First ? 1 : 2).OrderBy(static next => next.Key))
         {
             OpenTogether([.. next.Select(shard => Begin(shard, recovered.GetValueOrDefault(shard))).OfType<Opening>()]);
         }
     }
 
-    // Null: it has left, and its files go.
+    // Returns null if the replica has left this node. Its files are then deleted.
     private Opening? Begin(ShardId shard, RecoveredShard? recovered)
     {
         (ShardDescriptor descriptor, ReplicaId self) = ReplicaStore.ReadDescriptor(Files, shard);
 
-        // A replica of which the log knows nothing has left, and the log was told to forget it; or it has promised nothing yet.
+        // If the WAL has no records of a replica, it has either left and been dropped, or has promised nothing yet.
         if (!Map.IsDoneWith(Config.Node, shard, self, hasLeft: recovered is null || recovered.Tombstones.Contains(self))) { return new(this, descriptor, self, recovered); }
         Reconciler.FoundGone(shard);
         return null;
@@ -180,7 +181,8 @@ public sealed partial class NodeCore
         }
     }
 
-    // A replica that cannot be opened cannot wait for the others. Its promises are in the log, or in an earlier mark.
+    // A replica that cannot be opened cannot wait for the others. What it has acknowledged is in the WAL, or in an
+    // earlier repair marker.
     private void MarkDamaged(string directory, RecoveredShard? recovered, CorruptFileException damage)
     {
         LogPosition promised = recovered is { Entries: [.., var last] } ? last.Position
@@ -193,7 +195,9 @@ public sealed partial class NodeCore
     private void CreateReplicas()
     {
         ReplicaStore.DeleteLeftOver(Files);
-        if (_replicas.ContainsKey(ShardId.Cluster)) { return; } // It has begun long ago: what is missing has left.
+
+        // The node is past its bootstrap, so a missing shard has left it.
+        if (_replicas.ContainsKey(ShardId.Cluster)) { return; }
         foreach (ShardDescriptor descriptor in Config.Bootstrap)
         {
             if (_replicas.ContainsKey(descriptor.Shard)) { continue; }
@@ -209,7 +213,10 @@ public sealed partial class NodeCore
         }
     }
 
-    /// <summary>A replica on its way back. It touches nothing of the node, so any thread may run it: what it needs of the node's numbers is drawn before, shard by shard.</summary>
+    /// <summary>
+    /// Opens one existing replica. <see cref="Run"/> changes no state of the node, so any thread may call it. The
+    /// random numbers and ids are drawn beforehand, in shard order, which keeps them deterministic.
+    /// </summary>
     private sealed class Opening(NodeCore node, ShardDescriptor descriptor, ReplicaId self, RecoveredShard? recovered)
     {
         private readonly ShardLoop _loop = node.Assign(descriptor.Shard);
@@ -220,10 +227,10 @@ public sealed partial class NodeCore
 
         public RecoveredShard? Recovered => recovered;
 
-        /// <summary>Null until it is open.</summary>
+        /// <summary>The replica; null until it is open.</summary>
         public Replica? Replica { get; private set; }
 
-        /// <summary>Why it is not, if the others can fill it anew.</summary>
+        /// <summary>The corruption that prevented the opening, if peers can rebuild the replica.</summary>
         public CorruptFileException? Damage { get; private set; }
 
         // The disk filled up while the replica was being created.
@@ -246,7 +253,7 @@ public sealed partial class NodeCore
             }
         }
 
-        /// <summary>Its damaged files are set aside.</summary>
+        /// <summary>Opens the replica again after it was marked as damaged, which quarantines its files.</summary>
         public void RunAgain() =>
             Replica = new(_loop, descriptor, self, recovered, _loop.NextStream(), node._random.Split(Shard.Value));
     }

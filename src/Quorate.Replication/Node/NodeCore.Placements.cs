@@ -3,7 +3,7 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Where replicas are, and where they are to be. See Placements.md.</summary>
+/// <summary>The actual and the desired placement of replicas. See Placements.md.</summary>
 public sealed partial class NodeCore
 {
     /// <summary>What this node knows about volumes. Any thread.</summary>
@@ -20,7 +20,9 @@ public sealed partial class NodeCore
     /// </summary>
     public TimeSpan? StandbyLag => Standby.Lag;
 
-    /// <summary>See <see cref="ShardMap.HoldersOf"/>. Only a standby member counts its like. Any thread.</summary>
+    /// <summary>
+    /// See <see cref="ShardMap.HoldersOf"/>. Only a standby member includes standby members. Any thread.
+    /// </summary>
     public ImmutableArray<NodeId> HoldersOf(ShardId shard) => Map.HoldersOf(shard, Map.IsStandby(Config.Node));
 
     /// <summary>Begins a planned switch; see <see cref="PlacementChange.Switch"/>.</summary>
@@ -29,11 +31,14 @@ public sealed partial class NodeCore
     /// <summary>True if this node's replica of the shard was removed from its group. Any thread.</summary>
     public bool IsRemovedFrom(ShardId shard) => _replicas.TryGetValue(shard, out Replica? replica) && replica.IsTombstoned;
 
-    /// <summary>Asks that a node has a replica of the shard, or gives it up. Whether it comes to that shows in <see cref="Map"/>.</summary>
+    /// <summary>Proposes to add or remove a node's replica of a shard. <see cref="Map"/> shows the result.</summary>
     public void Place(PlacementChange.Place change) =>
         Find(Map.Keeper)?.Propose(new HostRequest(static _ => { }) { Shard = Map.Keeper, Command = HostCommand.Place(change) });
 
-    /// <summary>Asks that a copy moves, as the planner does. Once that is done, <see cref="Map"/> shows whether it has begun.</summary>
+    /// <summary>
+    /// Proposes to move a replica, as the planner does. After completion, <see cref="Map"/> shows whether the move has
+    /// begun.
+    /// </summary>
     public void Move(PlacementChange.Move move, Action<RequestOutcome> completed) =>
         ChangeMap(HostCommand.Move(move), completed);
 
@@ -64,7 +69,10 @@ public sealed partial class NodeCore
         Keyspace seen, bool isCoded, Func<NodeId, bool> isConnected, Action<RequestOutcome> completed) =>
         VolumeHost.Add(seen, isCoded, isConnected, completed);
 
-    /// <summary>Where copies are, and what is done about it; null before the cluster's map has begun, and if this node takes no part in it.</summary>
+    /// <summary>
+    /// Reports the placement and the planned moves; null before the placement map exists, or if this node takes no part
+    /// in placement.
+    /// </summary>
     public PlacementReport? Placements()
     {
         if (Runner is null || Level < FeatureLevel.Copies || Map.Placements is not { } table) { return null; }

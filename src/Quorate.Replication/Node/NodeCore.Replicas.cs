@@ -5,7 +5,7 @@ using Quorate.Storage.Wal;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The table of replicas. Only the system loop changes it, and needs a control turn for a data loop's.
+/// The table of replicas. Only the system loop changes it, and it needs a control turn for a data loop's replica.
 /// </summary>
 public sealed partial class NodeCore
 {
@@ -54,7 +54,7 @@ public sealed partial class NodeCore
         replica.Loop.Remove(replica);
     }
 
-    /// <summary>Sets the files of a damaged replica aside, and puts a blank one in its place. See Damage.md.</summary>
+    /// <summary>Quarantines the files of a damaged replica, and replaces it with a blank one. See Damage.md.</summary>
     internal void Replace(Replica replica)
     {
         replica.AwaitsReplacement = false;
@@ -74,8 +74,8 @@ public sealed partial class NodeCore
     }
 
     /// <summary>
-    /// Creates the replica to which a leader or a candidate speaks. A candidate may need its vote, because the leader
-    /// that added it may never have reached this node.
+    /// Creates the replica to which a leader or a candidate has sent a message. A candidate may need its vote, because
+    /// the leader that added it may never have reached this node.
     /// </summary>
     internal Replica? JoinFor(RaftMessage message)
     {
@@ -85,7 +85,8 @@ public sealed partial class NodeCore
     }
 
     /// <summary>
-    /// Creates an empty replica that was added to its shard. If that takes time, the peer asks again.
+    /// Creates an empty replica that was added to its shard. Returns null if that is refused or deferred; the peer then
+    /// repeats its message.
     /// </summary>
     internal Replica? Join(ShardId shard, ReplicaId self, int machine)
     {

@@ -45,14 +45,16 @@ public sealed partial class NodeCore
         });
     }
 
-    /// <summary>Starts to free the disk space of what a shard's machine has forgotten, on this node.</summary>
+    /// <summary>Starts to reclaim the disk space of a shard's obsolete records on this node.</summary>
     public void Reclaim(ShardId shard, ValueErasure erasure = ValueErasure.All) =>
         SendTo(shard, replica => replica.Reclaim(erasure));
 
     /// <summary>Campaigns for a shard soon, unless it has a leader by then.</summary>
     public void GoFirst(ShardId shard) => SendTo(shard, static replica => replica.GoFirst());
 
-    /// <summary>A reader of a view has found damage, so the replica's peers must fill it again.</summary>
+    /// <summary>
+    /// Reports corruption that the reader of a view has found, so that the peers rebuild the replica.
+    /// </summary>
     /// <param name="shard">The shard. One that this node does not have is ignored.</param>
     /// <param name="damage">What was found. Damage of files that are no longer in use is ignored.</param>
     public void Damaged(ShardId shard, CorruptFileException damage) =>
@@ -68,7 +70,7 @@ public sealed partial class NodeCore
 
     /// <summary>Advances a shard's clock if this node leads it, so that users' tests can let leases expire.</summary>
     /// <param name="shard">The shard.</param>
-    /// <param name="until">The least value of <see cref="CommittedCommand.Clock"/>, in milliseconds.</param>
+    /// <param name="until">The minimum value of <see cref="CommittedCommand.Clock"/>, in milliseconds.</param>
     /// <param name="date">The Unix time in milliseconds that the shard's stamps must have reached too.</param>
     /// <returns>True once both are reached and all that was due has been done. Otherwise call it again.</returns>
     public bool PassTime(ShardId shard, long until, long date) => Find(shard)?.PassTime(until, date) ?? false;
@@ -88,7 +90,7 @@ public sealed partial class NodeCore
     /// <summary>The hash of a shard's logical state, and the index that it has applied. It reads all data.</summary>
     public (LogIndex Applied, ulong Hash) HashOf(ShardId shard) => _replicas[shard].Hash();
 
-    /// <summary>True while a replica has applied a part of an entry, so that its state is that of no entry.</summary>
+    /// <summary>True while a replica has applied only a part of an entry, so that its state matches no index.</summary>
     public bool IsUnfinished(ShardId shard) => _replicas[shard].IsUnfinished;
 
     /// <summary>Runs an action on the shard's loop, if the shard has a replica then.</summary>

@@ -6,7 +6,8 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// A member without its environment: its loops, its table of replicas, and the controllers that create, move and remove
-/// them. It is deterministic. Unless a member says otherwise, it is called in a turn of the system loop. See Loops.md.
+/// them. It is deterministic. Unless a method's documentation says otherwise, it must be called in a turn of the system
+/// loop. See Loops.md.
 /// </summary>
 public sealed partial class NodeCore : IDisposable
 {
@@ -66,7 +67,7 @@ public sealed partial class NodeCore : IDisposable
     /// <summary>The keyspaces, as far as this node has applied them. Their replicas may follow. Any thread.</summary>
     public KeyspaceList Keyspaces => Map.Keyspaces;
 
-    /// <summary>What is wanted of all shards, as far as this node has applied it. Any thread.</summary>
+    /// <summary>The desired state of all shards, as far as this node has applied it. Any thread.</summary>
     public ShardMap Map => View.Map;
 
     /// <summary>
@@ -203,7 +204,7 @@ public sealed partial class NodeCore : IDisposable
         if (Loops.Length == 1 || frame.Length < PeerFrame.HeaderBytes) { return SystemLoopOnly; }
         if (!View.Admits(from, PeerFrame.DirectoryOf(frame.Span))) { return SystemLoopOnly; }
 
-        // Every frame is a sign of life, and the system loop gets at least two in each heartbeat interval.
+        // Every frame shows that the peer is alive, and the system loop gets at least two per heartbeat interval.
         long period = Now / Math.Max(1, Config.Raft.HeartbeatTicks / 2);
         uint loops = period != heardAt || frame.Length == PeerFrame.HeaderBytes ? SystemLoopOnly : 0;
         heardAt = period;
@@ -226,7 +227,9 @@ public sealed partial class NodeCore : IDisposable
         foreach (ShardLoop loop in Loops) { loop.Send(() => loop.Disconnected(peer)); }
     }
 
-    /// <summary>The node is idle, so it frees what it keeps for the next request.</summary>
+    /// <summary>
+    /// Frees the buffers that the loops keep for the next request. The host calls it on an idle node.
+    /// </summary>
     public void Rest()
     {
         foreach (ShardLoop loop in Loops) { loop.Send(loop.Rest); }
@@ -257,7 +260,9 @@ public sealed partial class NodeCore : IDisposable
     /// <inheritdoc cref="MemberRecovery.Yield"/>
     public void Yield(NodeId by, ImmutableArray<NodeId> members) => Recovery.Yield(by, members);
 
-    /// <summary>Takes the operator's word, for this run, that the standby region has not taken over.</summary>
+    /// <summary>
+    /// Records, for this run, the operator's confirmation that the standby region has not taken over.
+    /// </summary>
     public void RuleOutTakeover() => TakeoverWait.Clear();
 
     /// <summary>Completes all requests and closes the files. No loop may run. The host closes the log.</summary>
@@ -326,7 +331,7 @@ public sealed partial class NodeCore : IDisposable
         _damageAtOpening.Clear();
     }
 
-    /// <summary>A replica leads now, or knows other members than before.</summary>
+    /// <summary>Notes that a replica has become the leader, or that its membership has changed.</summary>
     internal void MembersChanged(ShardId shard)
     {
         Peers.MembersChanged();

@@ -52,13 +52,13 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
 
     public void KeepReplicasWhile(Func<ShardId, bool> hasUnrecordedFiles) => HasUnrecordedFiles = hasUnrecordedFiles;
 
-    /// <summary>Takes the report of a member, which may be this one.</summary>
+    /// <summary>Records the load report of a member, which may be this one.</summary>
     public void Heard(NodeId member, NodeLoad load)
     {
         _disks = _disks.SetItem(member, new(load.TotalBytes, load.FreeBytes, load.Pressure >= PlacementPlan.Refuses));
         foreach (HeldShard held in load.Shards)
         {
-            // A follower may lag, so its word counts only until a leader has reported.
+            // A follower may lag, so its report counts only if there is no earlier one.
             if (held.Volume is { } size && (held.IsLeader || !_reported.ContainsKey(held.Shard)))
             {
                 _reported = _reported.SetItem(held.Shard, size);
@@ -70,8 +70,8 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
     }
 
     /// <summary>
-    /// True if a member has shown a sign of life lately. A new leader has yet to hear its followers, and a short
-    /// restart must not end a move early, so this is more patient than Raft.
+    /// True if a member was heard recently. The timeout is longer than Raft's, because a new leader has yet to hear its
+    /// followers, and a short restart must not end a move early.
     /// </summary>
     public bool IsAlive(NodeId member) => node.Hears(member) || placement?.HasHeardLately(member) == true;
 

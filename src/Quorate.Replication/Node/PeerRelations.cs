@@ -4,8 +4,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// What the member itself has to do with its peers: it decides whose frames count, sends signs of life, and handles the
-/// items that belong to no replica. It runs on the system loop.
+/// The member-level part of the peer protocol. It decides which peers' frames are accepted, sends keepalives, and
+/// handles the items that belong to no replica. It runs on the system loop.
 /// </summary>
 internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
 {
@@ -14,7 +14,7 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
 
     private PeerHearing Hearing => node.SystemLoop.Hearing;
 
-    /// <summary>Decides whether a peer's frame counts, and notes that the peer is alive.</summary>
+    /// <summary>Decides whether a peer's frame is accepted, and notes that the peer is alive.</summary>
     /// <exception cref="DiskException">The peer is new, and the disk failed to record it.</exception>
     public bool Admit(NodeId from, ulong directory)
     {
@@ -60,7 +60,7 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
         Publish();
     }
 
-    /// <summary>Sends a frame to each peer that needs one. Its header alone says that this member is alive.</summary>
+    /// <summary>Sends a keepalive, which is a frame with only a header, to each peer that needs one.</summary>
     public void SendSignsOfLife()
     {
         foreach (ShardLoop loop in node.Loops)
@@ -68,7 +68,7 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
             foreach (NodeId peer in loop.Sleep.Companions) { node.FrameTo(peer); }
         }
 
-        // The leaders that are to reach a joining member may sleep until they hear it.
+        // The leaders that must contact a joining member may sleep until they hear from it.
         if (node.Replicas.Any()) { return; }
         foreach (NodeId peer in Hearing.Known) { node.FrameTo(peer); }
     }

@@ -25,7 +25,9 @@ internal sealed class QuotaWatch(NodeCore node)
 
     private QuotaGate Gate => node.SystemLoop.Quota;
 
-    /// <summary>Takes the report of a member. A follower may lag, so it counts only until a leader reports.</summary>
+    /// <summary>
+    /// Records a load report. A follower may lag, so its size counts only if there is no earlier one.
+    /// </summary>
     public void Heard(NodeLoad load)
     {
         foreach (HeldShard held in load.Shards)
@@ -38,7 +40,7 @@ internal sealed class QuotaWatch(NodeCore node)
         node.Publish(node.View with { ReportedSizes = _reported.ToImmutable() });
     }
 
-    /// <summary>A tick has passed.</summary>
+    /// <summary>Measures the keyspaces that have a quota, once a second.</summary>
     public void Tick()
     {
         if (node.Now % Math.Max(1, PeriodMilliseconds / node.Config.TickMilliseconds) != 0) { return; }

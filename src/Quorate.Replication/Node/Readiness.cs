@@ -12,10 +12,10 @@ namespace Quorate.Replication;
 /// <param name="keyspaces">One entry for each port of a keyspace.</param>
 public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace> keyspaces)
 {
-    /// <summary>The objection of a member that has just started.</summary>
+    /// <summary>The reason that health checks report for a member that has just started.</summary>
     public const string CatchingUp = "starting: catching up with the cluster";
 
-    /// <summary>How long a member that has caught up waits for everything else together.</summary>
+    /// <summary>The total time for which a member that has caught up waits for all other steps.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
     /// <summary>How long it waits for members that are down. This covers members that were started together.</summary>
@@ -30,7 +30,7 @@ public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace>
     private TimeSpan _caughtUpAt;
     private int _pollsBefore;
 
-    /// <summary>What the next facts must be about.</summary>
+    /// <summary>The current step, for which the caller must gather the next facts.</summary>
     public ReadinessStep Step { get; private set; }
 
     /// <summary>The position of the configured keyspace that the step is about, if it is about one.</summary>
@@ -47,7 +47,9 @@ public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace>
         _ => $"keyspace {keyspaces[Keyspace].Name}",
     };
 
-    /// <summary>Takes the facts about the current step, and moves to another step if that one is over.</summary>
+    /// <summary>
+    /// Evaluates the facts for the current step, and advances if that step is complete or has timed out.
+    /// </summary>
     public ReadinessVerdict Decide(ReadinessFacts facts)
     {
         ArgumentNullException.ThrowIfNull(facts);

@@ -4,25 +4,30 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Makes this node's replicas those of the <see cref="ShardMap"/>: creates what is new here, gives back what was deleted or has left. Keyspaces.md and Placements.md have the steps
-/// and why a crash between any two of them does no harm.
+/// Makes this node's replicas match the <see cref="ShardMap"/>. It creates new replicas, and deletes those that have
+/// left or whose keyspace is deleted. Keyspaces.md and Placements.md list the steps, and explain why a crash between
+/// any two of them is safe.
 /// </summary>
-/// <remarks>Files are created and deleted by jobs, some shards at a time: a node that learns of many must not stand still for them.</remarks>
+/// <remarks>
+/// Jobs create and delete the files, a few shards at a time, so that many changes do not block the loop.
+/// </remarks>
 internal sealed class ReplicaReconciler(NodeCore node)
 {
-    private const int MostJobs = 8; // What they do is mostly to wait for the disk.
+    private const int MostJobs = 8; // These jobs mostly wait for the disk.
 
     private readonly SortedDictionary<ShardId, ReplicaId> _wanted = [];
-    private readonly SortedDictionary<ShardId, (ShardId Keeper, LogIndex At)> _gone = []; // Whose log says so, and by which entry.
+
+    // Discarded replicas, each with the shard and the index of the map that dropped it.
+    private readonly SortedDictionary<ShardId, (ShardId Keeper, LogIndex At)> _gone = [];
     private readonly SortedSet<ShardId> _noted = [];
-    private readonly SortedSet<ShardId> _working = []; // A job is about to change their files, or does.
+    private readonly SortedSet<ShardId> _working = []; // A job is changing their files, or is about to.
     private readonly SortedSet<ShardId> _rebuilt = []; // A takeover creates them from the old shard's half.
     private readonly List<Replica> _receiving = []; // Discarded, but a job would create the directory again.
-    private Keyspace? _cluster; // The cluster's own group, as its first voters know it.
+    private Keyspace? _cluster; // Describes the cluster group like a keyspace.
     private ShardMap? _seen;
     private long _retryTick;
 
-    /// <summary>True if something was learnt that has not been acted on.</summary>
+    /// <summary>True if the map or a replica has changed since the last comparison.</summary>
     public bool HasNews => _noted.Count > 0 || !ReferenceEquals(_seen, node.Map);
 
     /// <summary>True while files are being created, or are yet to be deleted.</summary>
@@ -31,7 +36,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     private bool IsRemovedStandby => node.View.Standby is StandbyState.CatchingUp or StandbyState.Consistent
         && node.Peek(ShardId.Cluster) is { IsTombstoned: true };
 
-    /// <summary>Acts on what the map says. In a control turn.</summary>
+    /// <summary>Compares the replicas with the map, and starts the necessary jobs. It needs a control turn.</summary>
     public void Look()
     {
         if (!HasNews) { return; }
@@ -44,13 +49,15 @@ internal sealed class ReplicaReconciler(NodeCore node)
         WorkNext();
     }
 
-    /// <summary>Opening found the directory of a replica, and the map that is on disk is done with it: it is not opened, and its files go.</summary>
+    /// <summary>
+    /// Schedules the deletion of a replica that was found at startup, and that the flushed map has dropped.
+    /// </summary>
     public void FoundGone(ShardId shard) => _gone[shard] = (node.Map.Keeper, LogIndex.Zero);
 
-    /// <summary>A shard is to be looked at again, though the map says the same of it.</summary>
+    /// <summary>Schedules another comparison of a shard, even if the map has not changed.</summary>
     public void Note(ShardId shard) => _noted.Add(shard);
 
-    /// <summary>This node is among the first voters of the cluster's own group. Nothing happens if it has its replica.</summary>
+    /// <summary>Creates this node's replica as an initial voter of the cluster group, unless it exists.</summary>
     public void Inherit(ImmutableArray<ReplicaPlace> voters, ReplicaId self)
     {
         _cluster ??= new("", ShardId.Cluster, node.Config.ClusterMachine, voters, QuotaBytes: 0);
@@ -58,14 +65,16 @@ internal sealed class ReplicaReconciler(NodeCore node)
     }
 
     /// <summary>
-    /// A peer speaks to a replica that is not here: it was added to the group after the keyspace was made. Of a keyspace that this
-    /// node has not heard of, or that is deleted, nothing is created: the sender says it again. Nor if the map says where replicas are: it might be one that has left.
+    /// Creates a missing replica to which a peer has sent a message, because it was added after the keyspace was
+    /// created. It does nothing for an unknown or deleted keyspace; the peer repeats its message. It also does nothing
+    /// if the map places the shard, because the message may be for a replica that has left.
     /// </summary>
     public void Asked(ShardId shard, ReplicaId self)
     {
         if (shard == ShardId.Cluster)
         {
-            // A member of the first shard finds in its log with whom it begins, perhaps in this very turn. Whoever comes later begins with nobody, and learns.
+            // A member of the first shard finds the initial voters in that shard's log, perhaps in this very turn. A
+            // node that joins later starts with an empty membership, and learns it from the leader.
             if (node.Config.ClusterMachine == 0 || MayInherit(node.Find(ShardId.First))) { return; }
             _cluster ??= new("", ShardId.Cluster, node.Config.ClusterMachine, [], QuotaBytes: 0);
         }
@@ -96,7 +105,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
         WorkNext();
     }
 
-    /// <summary>A tick has passed.</summary>
+    /// <summary>Retries the pending creations and deletions once per heartbeat interval.</summary>
     public void Tick()
     {
         bool hasWork = _wanted.Count + _gone.Count > 0;
@@ -109,7 +118,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
         WorkNext();
     });
 
-    // Who knows no members yet has joined later.
+    // A replica of the first shard that knows no members has joined later, and is not an initial voter.
     private bool MayInherit(Replica? first) =>
         (first is { ClusterRecords.State: ClusterRecordsState.Kept } && first.Membership.All.Any()) || first?.ClusterRecords.Heirs.Any(heir => heir.Node == node.Config.Node) == true;
 
@@ -132,17 +141,17 @@ internal sealed class ReplicaReconciler(NodeCore node)
         if (node.Map.ReplicaOn(node.Config.Node, shard) is { IsNone: false } self) { Want(shard, self); }
     }
 
-    // Not before the files of the last one are gone; then all is compared again.
+    // A replica is not created while its predecessor's files exist. The shard is compared again after their deletion.
     private void Want(ShardId shard, ReplicaId self)
     {
         if (!node.Has(shard) && !_working.Contains(shard) && !_gone.ContainsKey(shard) && HasBeginning(shard, self)) { _wanted[shard] = self; }
     }
 
-    // Among the first voters of a group that a split makes, one begins with what the group had that was split: until that is here, it does not begin.
+    // An initial voter of a split's new shard starts from the parent's files, so it waits until those have the split.
     private bool HasBeginning(ShardId shard, ReplicaId self) =>
         SplitFor(shard, self) is not { } split || node.Find(split.Parent)?.Splits.HasHalfOf(shard) == true;
 
-    // Once most voters have it, who has lost the other group meanwhile learns like any that comes later.
+    // Once the new shard has a leader, a node that has lost the parent starts empty, like one that joins later.
     private GroupSplit? SplitFor(ShardId shard, ReplicaId self) => StandbySplitFor(shard) ?? VoterSplitFor(shard, self);
 
     // A standby member begins with the half too. If it waited for a snapshot, it would lack these slots meanwhile.
@@ -172,7 +181,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
         if (node.IsStopping || node.Now < _retryTick) { return; }
         if (_gone.Count > 0) { ForgetGone(); }
 
-        // A map that is filled anew may be older than what this node had known: it could bring back a replica that has left.
+        // A map that is being rebuilt may be older than the one that this node had, and could bring back a replica that
+        // has left.
         if (node.FindAny(node.Map.Keeper) is { IsMended: false }) { return; }
         while (_wanted.Count > 0 && _working.Count < MostJobs)
         {
@@ -182,7 +192,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
             if (Find(shard) is { } keyspace && IsWanted(shard, self)) { Create(shard, keyspace, self); }
             else
             {
-                // Gone before it was whole: what a full disk has left of it has promised nothing to anybody.
+                // The replica is no longer wanted. Any files that a full disk has left of it hold no votes or entries.
                 Work(shard, "delete", () => ReplicaStore.DeleteShard(node.Files, shard), isDone =>
                 {
                     if (!isDone) { _wanted.TryAdd(shard, self); }
@@ -191,7 +201,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
         }
     }
 
-    // The same descriptor on all nodes that are among the first voters. The others begin with no voters, and learn.
+    // All initial voters write the same voters into their descriptors. Other replicas start with an empty membership.
     private void Create(ShardId shard, Keyspace keyspace, ReplicaId self)
     {
         GroupSplit? split = SplitFor(shard, self);
@@ -226,7 +236,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
             "create",
             () =>
             {
-                if (keyspace.SplitInto(shard) is not null) { ReplicaStore.DeleteShard(node.Files, shard); } // An attempt to begin with a half may have left a part of one.
+                // An attempt to start from the parent's files may have left some of them.
+                if (keyspace.SplitInto(shard) is not null) { ReplicaStore.DeleteShard(node.Files, shard); }
                 ReplicaStore.Create(node.Files, descriptor, self);
                 created = new Replica(loop, descriptor, self, recovered: null, life: 0, random, used);
             },
@@ -238,7 +249,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
                     return;
                 }
 
-                if (used.Requests is not null) { created!.ContinueAfter(used); } // Some may have been given out meanwhile: ShardLoop.TryGoOn.
+                // ShardLoop.TryGoOn may have allocated sequence numbers while the job ran.
+                if (used.Requests is not null) { created!.ContinueAfter(used); }
                 node.AddReplica(created!);
                 if (isFirst) { loop.FirstElections.Add(created!, voters); }
                 if (used.Generation > 0) { Probes.CameBack.Hit(); }
@@ -246,7 +258,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
             });
     }
 
-    // Its descriptor comes last: without it the files count for nothing, and are made anew of what the group that was split still has.
+    // The descriptor is written last. Without it, the files are ignored, and are created again from the parent's files.
     private void CreateHalf(GroupSplit split, ShardDescriptor descriptor, ReplicaId self, Prng random)
     {
         // The parent reports when its files have the half.
@@ -267,7 +279,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
                 }
                 catch (Exception found) when (found is CorruptFileException or DiskException { Fault: DiskFault.NotFound })
                 {
-                    refusal = found; // Damage, or a snapshot has taken the place of the files.
+                    refusal = found; // The parent's files are corrupt, or a snapshot has replaced them.
                 }
             },
             isDone =>
@@ -290,8 +302,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
             });
     }
 
-    // From now on this node has no such replica. Its files stay until it is durable that the map is done with it: otherwise the node might
-    // create it anew after a restart, without knowing what the old replica had promised.
+    // Removes the replica from the node. Its files stay until the map that drops it is flushed. Otherwise the node
+    // might create it again after a restart, without the votes and acknowledgements of the old replica.
     private void Discard(Replica replica)
     {
         ShardId shard = replica.Shard;
@@ -300,13 +312,15 @@ internal sealed class ReplicaReconciler(NodeCore node)
         if (replica.ReceivingJobs > 0) { _receiving.Add(replica); }
         _gone[shard] = (node.Map.Keeper, node.Map.AsOf);
         if (!isDeleted) { replica.Loop.KeepNumbers(replica); }
-        if (Find(shard)?.Splitting is { } split && split.Parent == shard) { Note(split.Child.Shard); } // It has nothing more to wait for.
+
+        // The new shard can no longer wait for this parent.
+        if (Find(shard)?.Splitting is { } split && split.Parent == shard) { Note(split.Child.Shard); }
         node.Report(
             shard, isDeleted ? "keyspace-deleted" : "replica-left",
             $"replica={replica.Id} files=\"deleted once the placement map is on disk\"");
     }
 
-    // Those that the map on disk is done with; for the others it is asked to be written.
+    // Deletes the replicas that the flushed map has dropped, and requests a flush of the map for the others.
     private void ForgetGone()
     {
         _receiving.RemoveAll(static replica => replica.ReceivingJobs == 0);
@@ -353,7 +367,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
             }
 
             done(failure is null);
-            Compare(shard); // The map may say something else by now.
+            Compare(shard); // The map may have changed meanwhile.
             WorkNext();
         })));
     }

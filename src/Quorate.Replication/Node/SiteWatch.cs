@@ -11,7 +11,7 @@ namespace Quorate.Replication;
 /// <param name="placement">Knows which members are heard; null if the node takes no part in that.</param>
 internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
 {
-    // For so many election timeouts, the other sites can fetch what is still readable in a damaged one.
+    // For this number of election timeouts, the other sites can fetch what is still readable in a damaged one.
     private const int GraceElections = 10;
 
     private readonly SortedDictionary<ShardId, long> _replaceAt = [];
@@ -20,7 +20,7 @@ internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
     private Keyspace[] _available = [];
     private long _replicaChanges;
 
-    /// <summary>A tick has passed.</summary>
+    /// <summary>Checks the sites if that is due.</summary>
     public void Tick()
     {
         if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping) { return; }

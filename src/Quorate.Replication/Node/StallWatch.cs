@@ -20,7 +20,7 @@ internal sealed class StallWatch(NodeCore node, PlacementRunner? placement)
     /// <summary>True from a batch that exceeds the limit until one meets it or none is left. Any thread.</summary>
     public bool IsStalled { get; private set; }
 
-    /// <summary>A tick has passed.</summary>
+    /// <summary>Checks the progress of the log, and transfers leaderships if the disk is stalled or full.</summary>
     public void Tick()
     {
         bool isLate = node.Now - _since >= node.Config.StallTicks;

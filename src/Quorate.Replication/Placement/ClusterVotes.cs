@@ -4,23 +4,27 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Who votes in the cluster's own group. Each member of the cluster has a replica of it, so a vote can go to any of them without a copy being made; and a few suffice: every further one
-/// makes elections and commits slower, and helps only when more than two members are lost before their votes have gone to others.
+/// Chooses the voters of the cluster group. Every member has a replica of that group, so a vote can move without
+/// copying data. Five voters suffice: more would slow elections and commits, and would help only if more than two
+/// members fail before their votes have moved.
 /// </summary>
 internal static class ClusterVotes
 {
-    /// <summary>Most members that vote.</summary>
+    /// <summary>The maximum number of voters.</summary>
     public const int Most = 5;
 
-    /// <summary>What all members must be able to do first: it came with many keyspaces.</summary>
+    /// <summary>The feature level that this limit needs.</summary>
     public const int Level = FeatureLevel.ManyKeyspaces;
 
-    /// <summary>What each member is to do. Remembers nothing: whoever leads compares again, and what was chosen is chosen again.</summary>
-    /// <param name="members">All members, full ones as voters.</param>
-    /// <param name="votes">True of who votes now. Of equals it stays.</param>
-    /// <param name="isFit">True of who is there, and is to stay.</param>
-    /// <param name="zones">Over which the votes are spread.</param>
-    /// <param name="first">Of the members those that are to vote in any case: whoever leads, or is to.</param>
+    /// <summary>
+    /// Returns the desired role of each member. It is stateless and stable: any leader computes the same result, and a
+    /// finished choice is made again.
+    /// </summary>
+    /// <param name="members">All members, with the full members marked as voters.</param>
+    /// <param name="votes">True for a current voter. Ties are broken in its favor.</param>
+    /// <param name="isFit">True for a member that is reachable and not leaving.</param>
+    /// <param name="zones">The zones over which the votes are spread.</param>
+    /// <param name="first">The members that must vote in any case: the current leader and the next one.</param>
     public static ImmutableArray<Placement> Wanted(ImmutableArray<Placement> members, Func<ReplicaId, bool> votes, Func<Placement, bool> isFit, ZoneRules zones, ImmutableArray<Placement> first)
     {
         List<Placement> left = [.. members.Where(static member => member.Part == ReplicaPart.Voter)];

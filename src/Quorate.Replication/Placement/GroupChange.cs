@@ -4,22 +4,28 @@ using Quorate.Raft;
 
 namespace Quorate.Replication;
 
-/// <summary>The next change of a group's members on its way to what the map wants. Remembers nothing: whoever leads compares again.</summary>
-/// <param name="Steps">Taken together.</param>
-/// <param name="Places">Where those live that are new.</param>
+/// <summary>
+/// The next membership change that moves a group towards the map. It is stateless, so any leader can continue.
+/// </summary>
+/// <param name="Steps">The steps, which form one change.</param>
+/// <param name="Places">The nodes of the new replicas.</param>
 internal sealed record GroupChange(ImmutableArray<(MembershipStep Step, ReplicaId Replica)> Steps, ImmutableArray<ReplicaPlace> Places)
 {
     /// <summary>
-    /// Newcomers learn first. In one change those in sync get a vote and those that are to go lose theirs, so that as many vote as before, or as are wanted. Only who has no vote is
-    /// removed: nobody may need it any more, and its node may forget it.
+    /// Computes the next change. New replicas join as learners. One joint change then promotes those that are in sync
+    /// and demotes those that leave, so that the group keeps its number of voters, or reaches the desired one. Only
+    /// learners are removed, so no quorum needs a removed replica, and its node may delete it.
     /// </summary>
-    /// <param name="now">The members.</param>
-    /// <param name="wanted">What the map says.</param>
-    /// <param name="isInSync">True of a replica that holds enough of the log to vote.</param>
-    /// <param name="isLost">True of a replica that nobody may wait for: its node has left the cluster, or must give it up before it can have its successor.</param>
-    /// <param name="isSettled">True if the last change is known on the disks of the group that it has made.</param>
+    /// <param name="now">The current membership.</param>
+    /// <param name="wanted">The desired replicas from the map.</param>
+    /// <param name="isInSync">True for a replica that holds enough of the log to vote.</param>
+    /// <param name="isLost">
+    /// True for a replica that must not be waited for: its node has left the cluster, or must delete it before it can
+    /// host its successor.
+    /// </param>
+    /// <param name="isSettled">True if a quorum of the new voters has the last change on disk as committed.</param>
     /// <param name="canSpare">False for a learner whose files the group still needs. Default: it needs none.</param>
-    /// <returns>Null if there is nothing to change, or not now.</returns>
+    /// <returns>Null if no change is needed, or none is possible now.</returns>
     public static GroupChange? Next(
         Membership now, ImmutableArray<Placement> wanted, Func<ReplicaId, bool> isInSync, Func<ReplicaId, bool> isLost,
         bool isSettled, Func<ReplicaId, bool>? canSpare = null)
@@ -35,10 +41,11 @@ internal sealed record GroupChange(ImmutableArray<(MembershipStep Step, ReplicaI
 
         ReplicaId[] promoted = [.. now.Learners.Where(id => voters.Contains(id) && isInSync(id))];
 
-        // Those that are to stay must be able to vote first; the nodes of some may have to give up another replica before that.
+        // A voter that stays must exist first. Some nodes may have to delete another replica before theirs can vote.
         if (promoted.Length > 0 || now.Voters.Any(voters.Contains))
         {
-            // A newcomer that is called off may have been the reason why another one was to go: the group does not shrink until the map has heard of that, and may call that one back.
+            // A canceled newcomer may have been the reason for another replica's departure. The group does not shrink
+            // until the map has learned of that, because the map may then reinstate the other replica.
             bool isHeld = wanted.Any(placement => placement.Part == ReplicaPart.None && !now.IsVoter(placement.Replica));
             int spare = now.Voters.Length + promoted.Length - (isHeld ? now.Voters.Length : Math.Min(now.Voters.Length, voters.Length));
             ReplicaId[] leaving = [.. now.Voters.Where(id => !voters.Contains(id)).OrderByDescending(isLost)];
@@ -54,7 +61,7 @@ internal sealed record GroupChange(ImmutableArray<(MembershipStep Step, ReplicaI
         return gone.Length == 0 || !isSettled ? null : new([.. gone.Select(static id => (MembershipStep.Remove, id))], []);
     }
 
-    /// <summary>True if the group is what the map wants.</summary>
+    /// <summary>True if the group's members match the map.</summary>
     public static bool IsDone(ImmutableArray<Placement> now, ImmutableArray<Placement> wanted) =>
         now.Select(static placement => (placement.Replica, placement.Part))
             .SequenceEqual(wanted.Where(static placement => placement.Part != ReplicaPart.None).Select(static placement => (placement.Replica, placement.Part)));

@@ -57,7 +57,7 @@ public static class GrowthRules
     internal static bool IsNearQuota(Keyspace keyspace, long bytes) =>
         keyspace.QuotaBytes > 0 && bytes >= keyspace.QuotaBytes - (keyspace.QuotaBytes / 16);
 
-    /// <summary>True if no replica of the keyspace comes or goes.</summary>
+    /// <summary>True if no replica of the keyspace is being added or removed.</summary>
     internal static bool IsSettled(PlacementTable table, Keyspace keyspace) =>
         keyspace.Shards.All(shard => table.Find(shard) is { } placed && placed.Wanted.SequenceEqual(placed.Members));
 

@@ -3,16 +3,16 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>A replica as its node tells of it.</summary>
-/// <param name="Shard">Of which shard.</param>
-/// <param name="Bytes">That it takes on the disk.</param>
-/// <param name="IsLeader">It leads its group.</param>
+/// <summary>A replica in its node's load report.</summary>
+/// <param name="Shard">The shard.</param>
+/// <param name="Bytes">The replica's size on disk.</param>
+/// <param name="IsLeader">True if the replica is the leader.</param>
 public readonly record struct HeldShard(ShardId Shard, long Bytes, bool IsLeader)
 {
     private const int MaxUnheard = 7;
     private const int RateUnit = 4096;
 
-    /// <summary>Bytes a second that are written to it, as told by <see cref="WritePaces"/>.</summary>
+    /// <summary>The smoothed write rate in bytes per second; see <see cref="WritePaces"/>.</summary>
     public long WritePace { get; init; }
 
     /// <summary>See <see cref="ShardStatus.DeadBytes"/>.</summary>
@@ -27,7 +27,7 @@ public readonly record struct HeldShard(ShardId Shard, long Bytes, bool IsLeader
     /// <summary>True if it should not take over: it lags, is damaged, or its member has just started.</summary>
     public bool IsUnready { get; init; }
 
-    /// <summary>The members of its shard that its member does not hear, up to 7.</summary>
+    /// <summary>The number of the shard's members that this node cannot reach, capped at 7.</summary>
     public int Unheard { get; init => field = Math.Min(value, MaxUnheard); }
 
     /// <summary>The bytes per second that were written to it in about the last half minute.</summary>
@@ -46,39 +46,40 @@ public readonly record struct HeldShard(ShardId Shard, long Bytes, bool IsLeader
     };
 }
 
-/// <summary>A copy that a node is sending to a member that has none.</summary>
-/// <param name="Shard">Of which shard.</param>
-/// <param name="To">The member.</param>
-/// <param name="Bytes">That have arrived.</param>
-/// <param name="Total">Of all.</param>
-/// <param name="Milliseconds">Since it began.</param>
+/// <summary>A snapshot that a node is sending to a new replica.</summary>
+/// <param name="Shard">The shard.</param>
+/// <param name="To">The receiving member.</param>
+/// <param name="Bytes">The bytes that the receiver has acknowledged.</param>
+/// <param name="Total">The size of the snapshot.</param>
+/// <param name="Milliseconds">The time since the transfer began.</param>
 public readonly record struct SentCopy(ShardId Shard, NodeId To, long Bytes, long Total, long Milliseconds);
 
 /// <summary>
-/// What a node tells all others of itself every few seconds, for whoever plans. No state: who starts anew hears it again. Layout: total varuint | free varuint | pressure varuint |
-/// n varuint, n x (shard varuint | bytes varuint | state varuint). Unless all of that is nothing, there follow:
-/// n x write pace varuint | m varuint, m x (shard varuint | to u64 |
-/// bytes varuint | total varuint | milliseconds varuint). Members know that from <see cref="FeatureLevel.ManyKeyspaces"/> on.
-/// If the node has volumes, there follow n x (volume u8, and if it is 1: content bytes varuint | chunks varuint).
-/// If it proposes splits, that part is there too, and there follow m varuint, m x <see cref="SplitProposal"/>. Members
-/// know that from <see cref="FeatureLevel.AutomaticSplits"/> on.
-/// If a shard has dead bytes, that part is there too, and there follow n x dead bytes varuint. Members know that from
-/// <see cref="FeatureLevel.FifthRelease"/> on.
+/// The load report that a node sends to all others every few seconds, for the planner. It is not stored, because a
+/// restarted member soon receives it again.
+/// Layout: total varuint | free varuint | pressure varuint | n varuint, n x (shard varuint | bytes varuint | state
+/// varuint).
+/// Optional parts follow. Each is written if it or a later part has content:
+/// 1. From <see cref="FeatureLevel.ManyKeyspaces"/>: n x write rate varuint | m varuint, m x (shard varuint | to u64 |
+/// bytes varuint | total varuint | milliseconds varuint).
+/// 2. For volumes: n x (volume u8, and if it is 1: content bytes varuint | chunks varuint).
+/// 3. From <see cref="FeatureLevel.AutomaticSplits"/>: m varuint, m x <see cref="SplitProposal"/>.
+/// 4. From <see cref="FeatureLevel.FifthRelease"/>: n x dead bytes varuint.
 /// </summary>
-/// <param name="TotalBytes">Of its disk; 0: not known.</param>
-/// <param name="FreeBytes">Of its disk.</param>
+/// <param name="TotalBytes">The size of the node's disk; 0 if it is unknown.</param>
+/// <param name="FreeBytes">The free space on that disk.</param>
 /// <param name="Pressure">The highest <see cref="ShardStatus.WritePressure"/> of its replicas.</param>
-/// <param name="Shards">What it holds, but for the cluster's own group.</param>
+/// <param name="Shards">The node's replicas, except that of the cluster group.</param>
 public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, ImmutableArray<HeldShard> Shards)
 {
     /// <summary>True if its disk is nearly full or has stalled.</summary>
     public bool RefusesWrites => Pressure >= PlacementPlan.Refuses;
 
-    private const int LeastBytes = 3; // Of one shard.
+    private const int LeastBytes = 3; // The minimum encoded size of one shard.
     private const int LeastCopyBytes = 12;
     private const ulong MaxVolumeSize = 1UL << 48; // The sum of all volumes cannot overflow.
 
-    /// <summary>Copies that it is sending.</summary>
+    /// <summary>The snapshots that the node is sending to new replicas.</summary>
     public ImmutableArray<SentCopy> Sent { get; init; } = [];
 
     /// <summary>The splits that it proposes for shards that it leads.</summary>
@@ -127,7 +128,7 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
         foreach (HeldShard held in Shards) { writer.VarUInt((ulong)held.DeadBytes); }
     }
 
-    // Null if a peer sends something else.
+    // Returns null if the bytes are malformed.
     internal static NodeLoad? Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
@@ -189,33 +190,35 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
     }
 }
 
-/// <summary>A member of the cluster as whoever plans knows it.</summary>
-/// <param name="Traits">What the map knows of it.</param>
+/// <summary>What the planner knows about a member.</summary>
+/// <param name="Traits">The member's record in the map.</param>
 public sealed record NodeFacts(MemberTraits Traits)
 {
     /// <summary>The member.</summary>
     public NodeId Node => Traits.Node;
 
-    /// <summary>What it is to do now.</summary>
+    /// <summary>The member's current mode.</summary>
     public MemberMode Mode { get; init; }
 
-    /// <summary>It is a full member of the cluster: who is still learning gets no replica that is one of a few.</summary>
+    /// <summary>True for a full member. A learner gets no replica of a shard with a replication factor.</summary>
     public bool IsVoter { get; init; }
 
-    /// <summary>Milliseconds since it was heard; 0 if it is heard all the time.</summary>
+    /// <summary>The milliseconds since the member was last heard; 0 while it is reachable.</summary>
     public long Silence { get; init; }
 
-    /// <summary>It has been silent for so long that what it holds is to be made anew elsewhere.</summary>
+    /// <summary>
+    /// True if the member has been unreachable for so long that its replicas should be rebuilt elsewhere.
+    /// </summary>
     public bool IsLost { get; init; }
 
-    /// <summary>What it has told last; null: nothing yet.</summary>
+    /// <summary>The member's last load report; null before the first.</summary>
     public NodeLoad? Load { get; init; }
 
     /// <summary>What it has last reported about its replicas as a standby member.</summary>
     internal IReadOnlyDictionary<ShardId, StandbyCopy> Copies { get; init; } =
         ImmutableSortedDictionary<ShardId, StandbyCopy>.Empty;
 
-    /// <summary>It is there.</summary>
+    /// <summary>True if the member is reachable.</summary>
     public bool IsHeard => Silence == 0;
 
     /// <summary>True if it has last reported that it takes no writes.</summary>
@@ -225,37 +228,51 @@ public sealed record NodeFacts(MemberTraits Traits)
     public bool Has(string label) => Traits.Labels.Satisfies(label);
 }
 
-/// <summary>What a plan keeps to. Our own choices.</summary>
+/// <summary>The limits and thresholds of the planner.</summary>
 public sealed record PlacementLimits
 {
-    /// <summary>Most copies on their way to, or from, one node, as long as they are small: see <see cref="BytesAtOnce"/>. Default: 8.</summary>
+    /// <summary>
+    /// The maximum concurrent moves to or from one node, within <see cref="BytesAtOnce"/>. Default: 8.
+    /// </summary>
     public int CopiesAtOnce { get; init; } = 8;
 
-    /// <summary>Bytes of copies on their way to, or from, one node beyond which no other one begins. Default: 64 MiB, so that a large one is alone.</summary>
+    /// <summary>
+    /// The maximum bytes of concurrent moves to or from one node. A larger replica moves alone. Default: 64 MiB.
+    /// </summary>
     public long BytesAtOnce { get; init; } = 64L * 1024 * 1024;
 
-    /// <summary>Most steps of one plan: the next one, a second later, knows more. Default: 16.</summary>
+    /// <summary>
+    /// The maximum steps in one plan. The next plan follows a second later, with newer facts. Default: 16.
+    /// </summary>
     public int MostSteps { get; init; } = 16;
 
-    /// <summary>Percent of a disk beyond which its node gives something away. Default: 85.</summary>
+    /// <summary>The disk usage above which replicas move off a node. Default: 85.</summary>
     public int FullPercent { get; init; } = 85;
 
-    /// <summary>Percent of a disk that a node may reach by what it gets. Default: 75.</summary>
+    /// <summary>The maximum disk usage of a node after it has received a replica. Default: 75.</summary>
     public int ReceivePercent { get; init; } = 75;
 
     /// <summary>The same for the repair of a volume, if no member would stay below that. Default: 95.</summary>
     public int VolumeRepairPercent { get; init; } = 95;
 
-    /// <summary>Percent of its share by which a node may be off it without anything being moved. Default: 5.</summary>
+    /// <summary>How far a node may deviate from its share before replicas move, in percent. Default: 5.</summary>
     public int GapPercent { get; init; } = 5;
 
-    /// <summary>The highest <see cref="ShardStatus.WritePressure"/> at which a node still gets something. Default: 500, from which on writers are slowed.</summary>
+    /// <summary>
+    /// The highest <see cref="ShardStatus.WritePressure"/> at which a node still receives replicas or leaderships.
+    /// Default: 500, where throttling begins.
+    /// </summary>
     public int MostPressure { get; init; } = 500;
 
-    /// <summary>Bytes that a copy counts beside its data, since small ones cost something too. Default: 16 MiB.</summary>
+    /// <summary>
+    /// The fixed cost that is added to each replica's size, because small ones cost too. Default: 16 MiB.
+    /// </summary>
     public long BytesOfCopy { get; init; } = 16L * 1024 * 1024;
 
-    /// <summary>Seconds whose writes a copy counts beside its data: who holds little that is written all the time is as busy as who holds much. Default: 600.</summary>
+    /// <summary>
+    /// The seconds of writes that are added to each replica's size, so that a small and busy replica weighs as much as
+    /// a large one. Default: 600.
+    /// </summary>
     public long SecondsOfWrites { get; init; } = 600;
 
     /// <summary>False for the rule of release 4, which moves only leaders of shards with a factor.</summary>

@@ -4,23 +4,26 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// What is to be done next so that every copy is where it should be. A pure function of what is known: whoever makes a plan of the same facts makes the same one, and a plan that is
-/// followed to its end leaves nothing to plan. Placements.md has the rules.
+/// The next steps towards the desired placement of all replicas. A plan is a pure function of the known facts, so every
+/// node computes the same one. Following the plans converges to an empty plan. Placements.md has the rules.
 /// </summary>
-/// <param name="Steps">Copies that come and go; at most one step of a shard.</param>
-/// <param name="Leaders">Leaderships that go elsewhere.</param>
-/// <param name="IsOutage">So many members are gone at once that it can be no broken disks: nothing that they hold is made anew.</param>
+/// <param name="Steps">The replicas to add, remove or move, with at most one step per shard.</param>
+/// <param name="Leaders">The leadership transfers.</param>
+/// <param name="IsOutage">
+/// True if so many members are unreachable at once that disk failures cannot be the cause. Their replicas are then not
+/// rebuilt.
+/// </param>
 public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, ImmutableArray<LeaderStep> Leaders, bool IsOutage)
 {
-    internal const int Refuses = 1000; // The pressure of a member that takes no writes: it gets nothing to lead.
+    internal const int Refuses = 1000; // The pressure of a member that refuses writes. It gets no leadership.
 
-    private const int MostPairs = 16; // Members far above and far below their share that are looked at.
+    private const int MostPairs = 16; // Balancing considers this many members above their share, and as many below.
 
     /// <summary>Makes a plan.</summary>
-    /// <param name="table">Where copies are, and are to be.</param>
+    /// <param name="table">The placement map.</param>
     /// <param name="nodes">All members of the cluster, in order of id.</param>
-    /// <param name="limits">What it keeps to.</param>
-    /// <param name="resting">Shards whose leader has changed a moment ago.</param>
+    /// <param name="limits">The planner's limits.</param>
+    /// <param name="resting">The shards whose leader has changed recently.</param>
     /// <param name="keyspaces">Shows which shards are sites. Default: none is.</param>
     public static PlacementPlan Make(
         PlacementTable table, ImmutableArray<NodeFacts> nodes, PlacementLimits limits, IReadOnlySet<ShardId> resting,
@@ -48,18 +51,19 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         return new(draft.Steps, spread.Plan(calm), isOutage);
     }
 
-    // Over a third of the members, or all of a second zone: that is a network or a power supply, and copying would make it worse.
+    // More than a third of the members, or two whole zones, point to a network or power failure. Copying would worsen
+    // it.
     private static bool IsOutageOf(PlacementTable table, ImmutableArray<NodeFacts> nodes)
     {
         if (!nodes.Any(static node => node.IsLost)) { return false; }
-        HashSet<NodeId> holders = // Of what can be made anew: what all members hold stays with the dead until they are removed.
+        HashSet<NodeId> holders = // Of shards with a replication factor. Other shards wait for a member's removal.
             [.. table.All.Where(static shard => shard.Copies > 0).SelectMany(static shard => shard.Wanted).Where(static placement => placement.Part != ReplicaPart.None).Select(static placement => placement.Node)];
         NodeFacts[] silent = [.. nodes.Where(node => !node.IsHeard && node.Mode != MemberMode.Maintenance && holders.Contains(node.Node))];
         int deadZones = nodes.GroupBy(static node => node.Traits.Zone.Split('/')[0], StringComparer.Ordinal).Count(zone => zone.All(silent.Contains));
         return 3 * silent.Length > nodes.Length || deadZones > 1;
     }
 
-    // The shard with the fewest copies goes first.
+    // The shard with the fewest replicas goes first.
     private static void Repair(PlanDraft draft)
     {
         NodeId[] full = [.. draft.Nodes.Where(static node => node.IsVoter && node.Mode != MemberMode.Leaving).Select(static node => node.Node)];
@@ -87,7 +91,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         }
     }
 
-    // What all members hold has no other place to go: there are enough without the one that leaves, or it stays. What they are to hold, and few do yet, keeps three copies.
+    // Drains the members that are leaving. A shard without a replication factor keeps at least three replicas, or one
+    // on each remaining member if there are fewer. A replica that is still needed stays until it has a successor.
     private static void Empty(PlanDraft draft)
     {
         int fewest = Math.Min(3, draft.Nodes.Count(static node => node is { IsVoter: true, IsLost: false, Mode: not MemberMode.Leaving }));
@@ -109,7 +114,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         }
     }
 
-    // Of a shard that all members held, perhaps, and a few are to hold now. Who is silent goes first, then who stands where others do, then who has most.
+    // Drops replicas beyond the replication factor: first those on unreachable members, then those in crowded zones,
+    // then those on the most loaded member.
     private static void DropSurplus(PlanDraft draft)
     {
         Dictionary<string, SortedDictionary<NodeId, (long Above, long Share)>> shares = SharesByLabel(draft);
@@ -206,17 +212,17 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
                     && IsAsSpread(draft, shard, full.Node, receiver))
                 {
                     draft.TryAdd(PlacementReason.FullDisk, shard, receiver, full.Node);
-                    break; // What it frees is known once it has gone.
+                    break; // The freed space is known only after the move.
                 }
             }
         }
     }
 
-    // From who is furthest above to who is furthest below. A copy goes only if both come nearer to their shares by it, with room to spare, and nobody gets more than its share: so none
-    // comes back.
+    // Moves replicas from the members furthest above their share to those furthest below. A replica moves only if it is
+    // smaller than half of their gap and keeps the receiver within its share, so no move is ever undone.
     private static void Balance(PlanDraft draft, PlacementLimits limits)
     {
-        // First it is seen who holds what in the end, or copies would go back and forth.
+        // Other steps and surplus replicas must finish first, or replicas would move back and forth.
         ShardPlacements[] placed = [.. draft.Shards.Where(shard => shard.Copies > 0 && !draft.IsGrowing(shard))];
         if (!draft.Steps.IsEmpty || placed.Any(static one => PlanDraft.HoldersOf(one).Length > one.Copies)) { return; }
         ShardPlacements[] movable = [.. placed.Where(draft.IsSettled)];
@@ -247,7 +253,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
                 long gap = shares[from].Above - shares[to].Above;
                 if (!IsOff(shares[from], limits) && !IsOff(shares[to], limits)) { continue; }
                 foreach (ShardPlacements shard in movable.Where(shard => shard.On(from) is not null && 2 * draft.UnitsOf(shard) < gap && draft.UnitsOf(shard) <= -shares[to].Above && draft.MayGet(to, shard))
-                    .OrderByDescending(draft.UnitsOf).ThenByDescending(shard => PlanDraft.Chance(shard.Shard, to))) // The fewest moves.
+                    // Large replicas need the fewest moves.
+                    .OrderByDescending(draft.UnitsOf).ThenByDescending(shard => PlanDraft.Chance(shard.Shard, to)))
                 {
                     if (draft.IsPinned(from, shard)) { continue; }
                     if (IsAsSpread(draft, shard, from, to) && draft.TryAdd(PlacementReason.Balance, shard, to, from)) { return true; }
@@ -271,7 +278,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
     // The rule until all members report pins. It leaves shards on all members alone, where operators choose leaders.
     private static ImmutableArray<LeaderStep> Lead(PlanDraft draft, IReadOnlySet<ShardId> resting)
     {
-        const int Whole = 1000; // A leadership.
+        const int Whole = 1000; // The weight of one leadership.
         Dictionary<ShardId, NodeId> leaders = [];
         foreach (NodeFacts node in draft.Nodes.Where(static node => node is { IsHeard: true, Load: not null }))
         {
@@ -295,7 +302,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
                 .SelectMany(shard => AbleToLead(draft, shard).Where(node => node.Node != from && node.Load is { Pressure: < Refuses }).Select(node => (shard.Shard, node.Node)))
                 .OrderBy(pair => above[pair.Node]).ThenByDescending(static pair => PlanDraft.Chance(pair.Shard, pair.Node)).FirstOrDefault();
             if (best.To == NodeId.None || above[from] - above[best.To] <= 2 * Whole) { continue; }
-            steps.Add(new(best.Shard, from, best.To)); // One a second from each member.
+            steps.Add(new(best.Shard, from, best.To)); // At most one from each member per plan.
             above[from] -= Whole;
             above[best.To] += Whole;
         }

@@ -5,27 +5,34 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Makes the groups have the members that the <see cref="ShardMap"/> wants. Whoever leads one proposes the changes, and tells the map what has come of them. Placements.md says why
-/// this needs no version of its own, and why a node may believe the map.
+/// Makes each group's membership match the <see cref="ShardMap"/>. A group's leader proposes the changes, and reports
+/// the result to the map. Placements.md explains why this needs no version of its own, and why a node may trust the
+/// map.
 /// </summary>
 internal sealed class PlacementReconciler(NodeCore node)
 {
     private const int MostAtOnce = 32; // After an upgrade all groups have something to report.
 
-    private readonly SortedSet<ShardId> _noted = []; // Groups whose members may be others than the map wants, or knows.
+    // Groups whose members may differ from the desired or reported ones.
+    private readonly SortedSet<ShardId> _noted = [];
     private readonly SortedSet<ShardId> _reporting = [];
     private readonly List<PlacementChange.Report> _reports = [];
-    private List<(Replica Replica, Term Term)> _asked = []; // Who led them when it was asked.
-    private ShardMap? _seen; // When all groups were last looked at.
+
+    // The leaders, and their terms when the read of the map began.
+    private List<(Replica Replica, Term Term)> _asked = [];
+    private ShardMap? _seen; // The map at the last comparison.
     private bool _isAsking;
     private bool _mayAct;
     private long _heardTick;
-    private long _patience; // Ticks without a leader of the keeper's group. Longer each time: it may be that group that stands still, and then nobody else knows more.
 
-    /// <summary>True if it may act on what it has asked for.</summary>
+    // The ticks for which the keeper's group may lack a leader before this node transfers its leaderships. It grows
+    // each time, because that group itself may be down, and then no other member knows more.
+    private long _patience;
+
+    /// <summary>True if a read of the map has completed, or a report is ready to be proposed.</summary>
     public bool HasNews => _mayAct || _reports.Count > 0;
 
-    /// <summary>A tick has passed.</summary>
+    /// <summary>Compares the groups with the map once per heartbeat interval, or gives up their leadership.</summary>
     public void Tick()
     {
         if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping || node.FindAny(node.Map.Keeper) is not { } meta) { return; }
@@ -41,15 +48,16 @@ internal sealed class PlacementReconciler(NodeCore node)
         else if (!_isAsking && (_noted.Count > 0 || !ReferenceEquals(node.Map, _seen))) { node.Control(Compare); }
     }
 
-    /// <summary>The group's members may have changed, or this node leads it now.</summary>
+    /// <summary>Notes that a group's members may have changed, or that this node has become its leader.</summary>
     public void Note(ShardId shard) => _noted.Add(shard);
 
     /// <summary>
-    /// Acts, if it has heard that this node's view of the map is no older than the question. In a control turn.
+    /// Proposes the confirmed reports, and the next changes if a linearizable read has confirmed the map. It needs a
+    /// control turn.
     /// </summary>
     public void Look()
     {
-        Replica? meta = node.Find(node.Map.Keeper); // None if we were removed meanwhile.
+        Replica? meta = node.Find(node.Map.Keeper); // Null if this member was removed meanwhile.
         foreach (PlacementChange.Report report in _reports)
         {
             if (meta is null) { Told(report.Shard); }
@@ -62,7 +70,7 @@ internal sealed class PlacementReconciler(NodeCore node)
         if (!isHeard) { return; }
         foreach ((Replica replica, Term term) in _asked)
         {
-            // Whoever has come to lead since must ask by itself: the map that was heard of may be older than its term.
+            // A replica that was elected since needs a new read, because the confirmed map may be older than its term.
             if (node.Find(replica.Shard) != replica || replica.Role != Role.Leader || replica.Term != term) { continue; }
             if (NextOf(replica) is { } change) { Follow(replica, change); }
             else if (MayTell(replica)) { Confirm(replica); }
@@ -100,7 +108,8 @@ internal sealed class PlacementReconciler(NodeCore node)
         if (_asked.Count > 0) { Ask(meta); }
     }
 
-    // Those that this node leads and that are not as the map wants, or knows, them: mostly none, of thousands.
+    // Finds the groups that this node leads and whose members differ from the desired or reported ones. There are
+    // usually none among thousands.
     private List<Replica> Differing()
     {
         ShardMap map = node.Map;
@@ -114,7 +123,9 @@ internal sealed class PlacementReconciler(NodeCore node)
         _noted.RemoveWhere(shard =>
         {
             if (node.Find(shard) is not { Role: Role.Leader } replica) { return true; }
-            if (map.WantedOf(shard) is not { IsDefault: false } wanted) { return shard == map.Keeper; } // It may be opened before the map that has it was read again.
+
+            // After a restart, a replica may be open before the map lists its shard again.
+            if (map.WantedOf(shard) is not { IsDefault: false } wanted) { return shard == map.Keeper; }
             if (GroupChange.IsDone(replica.Members.Placements, wanted) && IsTold(replica)) { return true; }
             differing.Add(replica);
             return false;
@@ -134,15 +145,15 @@ internal sealed class PlacementReconciler(NodeCore node)
         .Where(shard => node.Config.Bootstrap.All(born => born.Shard != shard))
         .Select(node.Find).OfType<Replica>().Where(static replica => replica.Role == Role.Leader);
 
-    // Two leaders in turn, one of them with an old view, would add and remove the same replica for ever. A linearizable read of the
-    // keeper's group tells that our view is as new as the question.
+    // Two alternating leaders, one with a stale map, would add and remove the same replica forever. A linearizable read
+    // of the keeper's group proves that this node's map is at least as new as the start of that read.
     private void Ask(Replica meta)
     {
         _isAsking = true;
         meta.Read(new Question(isDone => (_isAsking, _mayAct) = (false, _mayAct || isDone)) { Shard = meta.Shard });
     }
 
-    // Who was there when the plan was made may have died since.
+    // A member that was reachable when the plan was made may have failed since, so the quorum is checked again.
     private GroupChange? NextOf(Replica replica) =>
         node.Map.WantedOf(replica.Shard) is { IsDefault: false } wanted && !replica.Splits.PinsMembers
         && GroupChange.Next(
@@ -155,18 +166,20 @@ internal sealed class PlacementReconciler(NodeCore node)
         HasLeft(place)
         || wanted.Any(other => other.Node == place && other.Replica != replica && other.Part != ReplicaPart.None);
 
-    // The map knows the members, and lists nobody who has left.
+    // True if the map has the current members, and lists no replica that has left.
     private bool IsTold(Replica replica) => node.Map.Placements?.Find(replica.Shard) is not { } known
         || (replica.Members.Placements.SequenceEqual(known.Members) && !ListsGone(known, replica));
 
-    // Who has left is told at once: its node may wait for that to make room for another one. All else once the group is as wanted, or has come a part of the way.
+    // A replica that has left is reported at once, because its node may be waiting to host a successor. Anything else
+    // is reported when the group matches the map, or has made progress and now waits.
     private bool MayTell(Replica replica) =>
         !_reporting.Contains(replica.Shard) && replica.CanChangeMembers && !IsTold(replica) && node.Map.Placements?.Find(replica.Shard) is { } known
         && (ListsGone(known, replica) || GroupChange.IsDone(replica.Members.Placements, known.Wanted)
             || HasNewVotersAndWaits(known, replica)
             || replica.Volume?.NeedsPlanner(known, node.VolumeHost.IsAlive) == true);
 
-    // It may wait for ever, for a newcomer that is lost: that one is replaced only if the map knows that the others have arrived.
+    // The group may wait forever for a newcomer that is lost. The planner replaces that one only after the map shows
+    // that the others have arrived.
     private static bool HasNewVotersAndWaits(ShardPlacements known, Replica replica) =>
         replica.Members.Placements.Any(member => member.Part == ReplicaPart.Voter && !known.Members.Contains(member))
         && known.Wanted.Any(wanted => wanted.Part == ReplicaPart.Voter && !replica.Members.Placements.Contains(wanted));
@@ -174,8 +187,8 @@ internal sealed class PlacementReconciler(NodeCore node)
     private static bool ListsGone(ShardPlacements known, Replica replica) =>
         known.Wanted.Any(placement => placement.Part == ReplicaPart.None && !replica.Membership.Contains(placement.Replica));
 
-    // The map drops who is no member and was to leave, and that node forgets it. So nobody may bring it back who does not know yet that it was to leave: whoever leads the group
-    // later than this read asks the map after it.
+    // The map drops a leaving replica that is no longer a member, and its node then deletes it. No leader with an older
+    // map may add it again. This read of the group ensures that: any later leader reads the map after it.
     private void Confirm(Replica replica)
     {
         if (node.Map.Placements?.Find(replica.Shard) is not { } known) { return; }
@@ -192,15 +205,15 @@ internal sealed class PlacementReconciler(NodeCore node)
         }
     }
 
-    // Or not: it is compared again.
+    // Ends a report, whether it succeeded or not. The shard is compared again.
     private void Told(ShardId shard)
     {
         _reporting.Remove(shard);
         _noted.Add(shard);
     }
 
-    // We were removed from the cluster, and know the map of that time: whoever came later would be removed by us. So another one leads on, and we only bring in those that it
-    // takes for that.
+    // This member was removed from the cluster, so its map is stale, and following it would remove the members that
+    // joined later. It transfers leadership instead, and only adds or promotes the replicas that a successor needs.
     private void Leave(Replica replica)
     {
         if (Successors(replica).Any())
@@ -212,10 +225,11 @@ internal sealed class PlacementReconciler(NodeCore node)
         GroupChange? change = NextOf(replica);
         ImmutableArray<(MembershipStep, ReplicaId)> steps = [.. (change?.Steps ?? []).Where(step => step.Step == MembershipStep.AddVoter || !change!.Places.IsEmpty)];
         if (steps.Length > 0) { Propose(replica, change! with { Steps = steps }); }
-        else if (!FillsSuccessor(replica)) { HandToNext(replica, replica.Membership.Voters); } // It may know more.
+        // Another voter may have a newer map.
+        else if (!FillsSuccessor(replica)) { HandToNext(replica, replica.Membership.Voters); }
     }
 
-    // Another leader would begin the learner's snapshot again.
+    // True while a future voter is catching up. Another leader would restart that learner's snapshot.
     private bool FillsSuccessor(Replica replica) =>
         node.Map.WantedOf(replica.Shard) is { IsDefault: false } wanted && wanted.Any(one =>
             one.Part == ReplicaPart.Voter && replica.Membership.Learners.Contains(one.Replica)
@@ -224,7 +238,8 @@ internal sealed class PlacementReconciler(NodeCore node)
     private void Follow(Replica replica, GroupChange change)
     {
         if (change.Steps.All(step => step.Replica != replica.Id)) { Propose(replica, change); }
-        else if (Successors(replica).Any()) { replica.TransferToBest(Successors(replica).Contains); } // Our own part is the successor's to end.
+        // A leader leaves its own demotion to its successor.
+        else if (Successors(replica).Any()) { replica.TransferToBest(Successors(replica).Contains); }
         else { Propose(replica, change with { Steps = [.. change.Steps.Where(step => step.Replica != replica.Id)] }); }
     }
 

@@ -3,16 +3,16 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>How a shard's group stands beside what is wanted of it.</summary>
-/// <param name="Shard">What the map says.</param>
-/// <param name="Voters">Who holds a copy that votes, as far as the map has been told.</param>
-/// <param name="Coming">Who is to get one.</param>
-/// <param name="Going">Who is to give up its own.</param>
-/// <param name="HasMajority">Most of its voters are there.</param>
-/// <param name="IsShort">It has fewer copies on members that are there than it is to have.</param>
+/// <summary>The state of a shard's group compared with its desired state.</summary>
+/// <param name="Shard">The shard's entry in the map.</param>
+/// <param name="Voters">The members with a voting replica, as last reported to the map.</param>
+/// <param name="Coming">The members that are to get a replica.</param>
+/// <param name="Going">The members that are to lose their replica.</param>
+/// <param name="HasMajority">True if a quorum of the voters is reachable.</param>
+/// <param name="IsShort">True if fewer voters are reachable than the shard should have.</param>
 public sealed record PlacedGroup(ShardPlacements Shard, ImmutableArray<NodeId> Voters, ImmutableArray<NodeId> Coming, ImmutableArray<NodeId> Going, bool HasMajority, bool IsShort)
 {
-    /// <summary>A copy is on its way.</summary>
+    /// <summary>True while a replica is being added or removed.</summary>
     public bool IsMoving => Coming.Length + Going.Length > 0;
 
     /// <summary>True if it is a site, and enough sites of its keyspace serve.</summary>
@@ -25,7 +25,9 @@ public sealed record PlacedGroup(ShardPlacements Shard, ImmutableArray<NodeId> V
     public bool IsUnavailable => !HasMajority && !IsCovered;
 }
 
-/// <summary>Where copies are and where they are to be, as one node knows it: for people who want to know.</summary>
+/// <summary>
+/// One node's view of the actual and the desired placement, for operators and for validating their requests.
+/// </summary>
 /// <param name="Table">The map.</param>
 /// <param name="Nodes">All members.</param>
 public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFacts> Nodes)
@@ -36,8 +38,9 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     public PlacementTable Table { get; init; } = Table.Serving;
 
     /// <summary>
-    /// What is to be done next. Who leads the cluster's group does it; the others know the loads of all, too, and come to the same. Made by whoever asks for it, not by the node's loop: it
-    /// is dear with thousands of groups.
+    /// The next steps. The cluster group's leader executes them, and the other members compute the same plan from the
+    /// same load reports. The caller's thread computes it, and not the loop, because it is expensive with thousands of
+    /// groups.
     /// </summary>
     public PlacementPlan Plan => field ??= PlacementPlan.Make(Table, Nodes, Limits, Resting, Keyspaces);
 
@@ -50,39 +53,42 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// <summary>The keyspaces, which show what shards are sites.</summary>
     public KeyspaceList Keyspaces { get; init; } = KeyspaceList.Empty;
 
-    /// <summary>Shards whose leader has changed a moment ago.</summary>
+    /// <summary>The shards whose leader has changed recently.</summary>
     public IReadOnlySet<ShardId> Resting { get; init; } = ImmutableSortedSet<ShardId>.Empty;
 
     /// <summary>Shards that are known to work, although the map has their quorum rely on a removed member.</summary>
     public IReadOnlySet<ShardId> Shrinking { get; init; } = ImmutableSortedSet<ShardId>.Empty;
 
-    /// <summary>Who leads the cluster's group, or none.</summary>
+    /// <summary>The member that leads the cluster group, or none.</summary>
     public NodeId Leader { get; init; }
 
-    /// <summary>Who votes in the cluster's own group: of many members a few.</summary>
+    /// <summary>The voters of the cluster group.</summary>
     public ImmutableArray<NodeId> Voters { get; init; } = [];
 
-    /// <summary>The last entry of that group that has changed where copies of a shard are to be, as far as the node knows.</summary>
+    /// <summary>
+    /// The index of the last entry that changed a shard's desired replicas, as far as the node knows.
+    /// </summary>
     public LogIndex Version { get; init; }
 
-    /// <summary>Bytes of copies that this node has sent to members that had none, since it started.</summary>
+    /// <summary>The snapshot bytes that this node has sent to new replicas since it started.</summary>
     public long MovedBytes { get; init; }
 
     /// <summary>The automatic splits that this node has begun since it started.</summary>
     public (long BySize, long ByLoad) AutomaticSplits { get; init; }
 
-    /// <summary>What the clock of the cluster's own group shows.</summary>
+    /// <summary>The clock of the cluster group.</summary>
     public long Clock { get; init; }
 
-    /// <summary>Groups of this node on which nothing is under way.</summary>
+    /// <summary>The number of sleeping replicas on this node.</summary>
     public int Asleep { get; init; }
 
-    /// <summary>What plans keep to.</summary>
+    /// <summary>The planner's limits.</summary>
     public PlacementLimits Limits { get; init; } = new();
 
     /// <summary>
-    /// The report without what is known to be over: who is silent leads and sends nothing, and nobody holds a copy that the map has taken from it. The last word of a member that has died
-    /// stays for ever, and clients would be sent there.
+    /// Returns the report without stale facts: an unreachable member leads and sends nothing, and no member holds a
+    /// replica that the map has dropped. The last report of a dead member stays forever, and clients would otherwise be
+    /// sent there.
     /// </summary>
     public PlacementReport Current() => this with { Nodes = [.. Nodes.Select(member => member with { Load = CurrentLoadOf(member) })] };
 
@@ -127,10 +133,13 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     public IEnumerable<Keyspace> Crowded() =>
         Keyspaces.All.Where(keyspace => keyspace.Sites.Any(site => Strays(keyspace, site).Any()));
 
-    /// <summary>How many shards are to have a copy on the member.</summary>
+    /// <summary>The number of shards that have or are to get a replica on the member.</summary>
     public int CopiesOn(NodeId node) => Table.All.Count(shard => shard.Wanted.Any(placement => placement.Node == node) || shard.Members.Any(member => member.Node == node));
 
-    /// <summary>Who leads each shard, or none, and the bytes of one copy, as its holders have told last. Of all at once: there may be thousands.</summary>
+    /// <summary>
+    /// Returns the last reported leader, or none, and replica size of each shard. It covers all shards in one pass,
+    /// because there may be thousands.
+    /// </summary>
     public Dictionary<ShardId, (NodeId Leader, long Bytes)> Held()
     {
         var all = new Dictionary<ShardId, (NodeId Leader, long Bytes)>();
@@ -147,20 +156,26 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
         return all;
     }
 
-    /// <summary>How far a shard's copies are that are on their way, as their senders have told last. Not there: it has not begun, or lacks only the end of the log.</summary>
+    /// <summary>
+    /// The last reported progress of a shard's snapshots to new replicas. A move is absent if it has not begun, or only
+    /// has to catch up on the log.
+    /// </summary>
     public IEnumerable<SentCopy> SentOf(ShardId shard) => Nodes.SelectMany(static member => member.Load?.Sent ?? []).Where(copy => copy.Shard == shard);
 
-    /// <summary>True if a shard's copies are spread over zones no worse once one of them has moved.</summary>
+    /// <summary>True if moving a replica does not worsen the shard's distribution over zones.</summary>
     public bool IsAsSpread(ShardPlacements shard, NodeId from, NodeId to) => PlacementPlan.IsAsSpread(new(Table, Nodes, Limits), shard, from, to);
 
     /// <summary>The members that could lead a shard in place of its leader now.</summary>
     public IEnumerable<NodeId> SuccessorsOf(ShardId shard) =>
         Table.Find(shard) is { } placed ? new LeaderSpread(this).Successors(placed) : [];
 
-    /// <summary>Where a new shard is to begin: the members that can get a copy, by the same rules as all others; fewer if there are not so many.</summary>
+    /// <summary>
+    /// Chooses the members for a new shard by the planner's rules. It returns fewer if too few qualify.
+    /// </summary>
     public ImmutableArray<NodeId> PlacesFor(ShardId shard, int copies, string label = "")
     {
-        var draft = new PlanDraft(Table, Nodes, Limits with { CopiesAtOnce = int.MaxValue, BytesAtOnce = long.MaxValue }); // It is empty: no copy has to wait for others.
+        // A new shard is empty, so the limits on concurrent moves do not apply.
+        var draft = new PlanDraft(Table, Nodes, Limits with { CopiesAtOnce = int.MaxValue, BytesAtOnce = long.MaxValue });
         var planned = new ShardPlacements(shard, [], LogIndex.Zero, [], LogIndex.Zero)
         {
             Copies = copies,

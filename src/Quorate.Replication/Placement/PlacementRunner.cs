@@ -5,20 +5,25 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// A node's part in placing copies. It tells the others what it holds, and the map where it stands; it leads nothing while an operator wants that; and as long as it leads the cluster's
-/// own group, it makes a plan every second and asks for its steps.
+/// A node's part in replica placement. It reports its load to the other members and its zone to the map, and it
+/// transfers its leaderships during maintenance or a drain. While it leads the cluster group, it makes a plan every
+/// second and proposes the steps.
 /// </summary>
 internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 {
     private readonly SortedDictionary<NodeId, NodeLoad> _loads = [];
     private readonly SortedDictionary<NodeId, Dictionary<ShardId, StandbyCopy>> _copies = [];
-    private readonly SortedDictionary<NodeId, long> _heard = []; // The tick at which each member was there; of one that never was, since when it is known.
-    private readonly SortedDictionary<ShardId, long> _resting = []; // Until which tick they keep their leader.
-    private readonly SortedDictionary<ShardId, long> _splitAsked = []; // At which tick.
+
+    // The tick at which each member was last heard, or else first known.
+    private readonly SortedDictionary<NodeId, long> _heard = [];
+    private readonly SortedDictionary<ShardId, long> _resting = []; // The age until which each shard keeps its leader.
+    private readonly SortedDictionary<ShardId, long> _splitAsked = []; // The age at each shard's last request.
     private readonly SplitSurveys _surveys = new(node, config);
     private readonly WritePaces _paces = new();
     private readonly ReportedWriteRates _toldPaces = new();
-    private (PlacementTable Table, ulong State) _quiet = (PlacementTable.Empty, 0); // There was nothing to do.
+
+    // The inputs of the last empty plan.
+    private (PlacementTable Table, ulong State) _quiet = (PlacementTable.Empty, 0);
     private long _toldTick;
     private long _leadingSince;
     private long _nextTransfers; // The tick by which the reports show the outcome of the last transfers.
@@ -28,7 +33,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     private bool _isOutage;
     private bool _isLeading;
 
-    /// <summary>Shards that keep their leader for now; a copy.</summary>
+    /// <summary>A copy of the set of shards that keep their leader for now.</summary>
     public IReadOnlySet<ShardId> Resting => _resting.Keys.ToHashSet();
 
     /// <summary>
@@ -47,7 +52,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
     private int SecondTicks => Math.Max(1, 1000 / node.Config.TickMilliseconds);
 
-    /// <summary>A tick has passed.</summary>
+    /// <summary>Sends the reports and makes the plans that are due.</summary>
     public void Tick()
     {
         node.Moves.Tick(config.MoveBytesPerSecond, SecondTicks);
@@ -60,7 +65,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         bool isLeading = keeper is { Role: Role.Leader };
         if (isLeading && !_isLeading)
         {
-            _heard.Clear(); // It may have been cut off itself: what it has missed says nothing of the others.
+            _heard.Clear(); // This node may have been partitioned itself, so earlier silence proves nothing.
             NoteHeard();
             _leadingSince = node.Now;
         }
@@ -76,19 +81,19 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         Split(table);
     }
 
-    /// <summary>Sees to it that few members, and the right ones, vote in the cluster's own group: see <see cref="ClusterVotes"/>.</summary>
-    /// <param name="keeper">This node's replica, which leads it.</param>
+    /// <summary>Moves the votes of the cluster group to the members that <see cref="ClusterVotes"/> chooses.</summary>
+    /// <param name="keeper">This node's replica, which leads the cluster group.</param>
     /// <param name="table">The map.</param>
-    /// <param name="with">Who is to have a vote, since it is to lead; or none.</param>
-    /// <param name="without">Who is to be removed, or none.</param>
-    /// <returns>True if votes go to others now.</returns>
+    /// <param name="with">A member that must get a vote because it is to lead, or none.</param>
+    /// <param name="without">A member that is to be removed, or none.</param>
+    /// <returns>True if a membership change was proposed.</returns>
     public bool ShareVotes(Replica keeper, PlacementTable table, NodeId with, NodeId without)
     {
         if (keeper.Members.Placements.Length <= ClusterVotes.Most && keeper.Members.Standbys.IsEmpty) { return false; }
         if (node.Level < ClusterVotes.Level || !keeper.CanChangeMembers) { return false; }
         if (keeper.AppliedLevel < ClusterVotes.Level)
         {
-            keeper.TellLevel(); // An older build must have stopped before it takes who stands by for a learner.
+            keeper.TellLevel(); // An older build must stop first, or it would treat these full members as learners.
             return false;
         }
 
@@ -104,17 +109,18 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         GroupChange? change =
             GroupChange.Next(keeper.Membership, wanted, keeper.Peers.IsCaughtUp, static _ => false, isSettled: true);
 
-        // Who leads keeps its vote until another one leads; see HandOver.
+        // The leader keeps its vote until it has transferred leadership; see HandOver.
         ImmutableArray<(MembershipStep Step, ReplicaId Replica)> steps = [.. (change?.Steps ?? []).Where(step => step.Replica != keeper.Id)];
         return steps.Length > 0
             && keeper.MemberChanges.Propose(new(steps, JointTransition.Auto, default), []) == ProposeOutcome.Appended;
 
-        // While more vote than are to, those go first that are not there, however short it is: of seven, three may just have been lost, and the other four are needed.
+        // While there are too many voters, those that are not caught up lose their vote first, however short their
+        // absence. Three of seven may just have failed, and the other four are then needed.
         bool Stays(ReplicaId replica) =>
             keeper.Membership.IsVoter(replica) && (keeper.Membership.Voters.Length <= ClusterVotes.Most
                 || replica == keeper.Id || keeper.Peers.IsCaughtUp(replica));
 
-        // Who has never told where it stands was never there.
+        // A member without traits in the map has never been up.
         bool IsFit(Placement member) =>
             member.Node != without && table.Traits.ContainsKey(member.Node) && known.TryGetValue(member.Node, out NodeFacts? told) && told is { IsLost: false, Mode: MemberMode.Full } &&
             (keeper.Membership.IsVoter(member.Replica) ? told.Silence < config.VoteAfter
@@ -122,7 +128,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
                 && keeper.Peers.IsCaughtUp(member.Replica));
     }
 
-    /// <summary>Another node tells what it holds.</summary>
+    /// <summary>Records a member's load report.</summary>
     public void Heard(NodeId from, NodeLoad load)
     {
         _loads[from] = _toldPaces.Kept(load, node.Milliseconds);
@@ -158,7 +164,10 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
             .Select(static member => member.Node),
     ];
 
-    /// <summary>All members as this node knows them. Who leads the cluster's group hears all; the others hear of each other only by what they tell.</summary>
+    /// <summary>
+    /// Returns what this node knows about all members. The cluster group's leader hears all of them directly. The
+    /// others rely on load reports, and so use a longer timeout.
+    /// </summary>
     public ImmutableArray<NodeFacts> Facts(PlacementTable table)
     {
         Replica? keeper = node.FindAny(node.Map.Keeper);
@@ -176,7 +185,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
                     Mode = mode,
                     IsVoter = member.Part == ReplicaPart.Voter,
                     Silence = silence,
-                    // Who is to leave and is not there brings nothing to anybody: that is known without waiting.
+                    // A leaving member that is unreachable cannot hand over its replicas, so it counts as lost at once.
                     IsLost = mode == MemberMode.Leaving ? silence > 0 : config.ReplaceAfter > 0 && mode != MemberMode.Maintenance && silence >= config.ReplaceAfter,
                     Load = _loads.GetValueOrDefault(member.Node),
                     Copies = _copies.GetValueOrDefault(member.Node) ?? [],
@@ -202,9 +211,11 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         foreach (Replica replica in held) { replica.ReportedContent = QuotaGate.ContentOf(replica); }
         _paces.Keep(held.Select(static replica => replica.Shard).ToHashSet());
         _toldPaces.Forget(node.Milliseconds);
-        bool tellsAll = node.Level >= FeatureLevel.ManyKeyspaces; // Members of an older release hang up on the rest.
+
+        // An older release closes the connection on the optional parts.
+        bool tellsAll = node.Level >= FeatureLevel.ManyKeyspaces;
         (long total, long free) = config.Space?.Invoke() ?? default;
-        if (free < 0) { total = 0; } // It could not be measured: nothing is known.
+        if (free < 0) { total = 0; } // The measurement failed, so the size is reported as unknown.
         bool refuses = node.DiskNearlyFull || node.DiskStalled;
         var load = new NodeLoad(
             Math.Max(0, total), Math.Clamp(free, 0, Math.Max(0, total)),
@@ -245,7 +256,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         MemberLabels labels = node.Level >= FeatureLevel.Labels ? config.Labels : default;
         bool isTold = table.Traits.TryGetValue(self, out MemberTraits? known) && known.Zone == config.Zone &&
             known.Labels == labels &&
-            (config.Weight > 0 ? known.Weight == weight : 10 * Math.Abs(known.Weight - weight) <= known.Weight); // What some file systems tell of their size changes a little all the time.
+            // Some file systems report a size that fluctuates slightly.
+            (config.Weight > 0 ? known.Weight == weight : 10 * Math.Abs(known.Weight - weight) <= known.Weight);
         if (isTold || _isDescribing || node.Map.Members.All(member => member.Node != self) || node.Find(node.Map.Keeper) is not { } keeper) { return; }
         _isDescribing = true;
         var described = new PlacementChange.Describe(self, config.Zone, weight) { Labels = labels };
@@ -269,7 +281,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         });
     }
 
-    // While an operator wants it off, or away, the others lead.
+    // Transfers all leaderships while this member is in maintenance or is being drained.
     private void HandOver(PlacementTable table)
     {
         if (table.TraitsOf(node.Config.Node).Mode == MemberMode.Full) { return; }
@@ -342,7 +354,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         });
     }
 
-    /// <summary>Whoever plans wants another member to lead.</summary>
+    /// <summary>Transfers a shard's leadership at the planner's request.</summary>
     public void LeadElsewhere(ShardId shard, NodeId to) => node.SendTo(
         shard,
         replica =>
@@ -351,7 +363,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
             else { replica.TransferToBest(voter => replica.PlaceOf(voter) == to && replica.Peers.IsCaughtUp(voter)); }
         });
 
-    // Members tell only every few seconds what they lead. Until then it counts as done, or each plan would move some more.
+    // Load reports are seconds apart. A transfer counts as done until the next one, or each plan would move more.
     private void Suppose(LeaderStep step)
     {
         foreach ((NodeId member, bool leads) in new[] { (step.From, false), (step.To, true) })
@@ -374,7 +386,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         });
     }
 
-    // All that a plan depends on beside the map. What members hold matters only once there is something to choose.
+    // Hashes the inputs of a plan other than the map. The load matters only if the planner has a choice of members.
     private ulong StateOf(ImmutableArray<NodeFacts> facts)
     {
         ulong state = 1;
@@ -390,7 +402,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
             }
         }
 
-        // Who lacks what all members hold gets it once its disk and its load allow that.
+        // A member that lacks a shard that all members should hold gets it once its disk and its load allow that.
         int full = facts.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving });
         bool hasChoice = node.Map.Placements!.IsChosen || node.Map.Placements.SpreadsStandby
             || node.Map.Placements.Serving.All.Any(shard => shard.Wanted.Length < full);

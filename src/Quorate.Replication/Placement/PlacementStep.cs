@@ -2,22 +2,22 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Why a copy moves. In this order they are looked for.</summary>
+/// <summary>The reason why a replica moves. The planner checks the reasons in this order.</summary>
 public enum PlacementReason
 {
-    /// <summary>The shard has fewer copies than it is to have, or one on a member that is lost.</summary>
+    /// <summary>The shard has too few replicas, or one on a member that is lost.</summary>
     Repair,
 
-    /// <summary>A member leaves.</summary>
+    /// <summary>A member is being drained.</summary>
     Leave,
 
-    /// <summary>The shard has more copies than it is to have.</summary>
+    /// <summary>The shard has more replicas than its replication factor.</summary>
     Surplus,
 
     /// <summary>A replica is on a member without the label of its keyspace.</summary>
     Label,
 
-    /// <summary>Too many copies stand in one zone.</summary>
+    /// <summary>Too many replicas are in one zone.</summary>
     Zones,
 
     /// <summary>A disk is nearly full.</summary>
@@ -27,17 +27,19 @@ public enum PlacementReason
     Balance,
 }
 
-/// <summary>One replica comes, one goes, or both.</summary>
-/// <param name="Reason">Why.</param>
-/// <param name="Shard">Of which shard.</param>
-/// <param name="WantedAt">What was wanted of it when this was judged; see <see cref="PlacementChange.Move"/>.</param>
-/// <param name="To">Who gets one, or none.</param>
-/// <param name="From">Who gives up its own, or none.</param>
-/// <param name="Bytes">How large it is.</param>
+/// <summary>Adds a replica, removes one, or does both to move it.</summary>
+/// <param name="Reason">The reason for the step.</param>
+/// <param name="Shard">The shard.</param>
+/// <param name="WantedAt">
+/// The version of the shard's placement that was evaluated; see <see cref="PlacementChange.Move"/>.
+/// </param>
+/// <param name="To">The member that gets a replica, or none.</param>
+/// <param name="From">The member that loses its replica, or none.</param>
+/// <param name="Bytes">The size of the replica.</param>
 public readonly record struct PlacementStep(PlacementReason Reason, ShardId Shard, LogIndex WantedAt, NodeId To, NodeId From, long Bytes);
 
 /// <summary>A shard's leadership goes to another member that holds it. No data moves.</summary>
 /// <param name="Shard">The shard.</param>
-/// <param name="From">Who leads it.</param>
-/// <param name="To">Who is to.</param>
+/// <param name="From">The current leader.</param>
+/// <param name="To">The new leader.</param>
 public readonly record struct LeaderStep(ShardId Shard, NodeId From, NodeId To);

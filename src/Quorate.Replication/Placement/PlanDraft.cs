@@ -3,7 +3,9 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>What a plan is judged by while it is made: who has room, who is above its share; as if the steps so far were done.</summary>
+/// <summary>
+/// The planner's working state: each member's free space and load, as if the steps so far were complete.
+/// </summary>
 internal sealed class PlanDraft
 {
     private readonly PlacementLimits _limits;
@@ -53,13 +55,13 @@ internal sealed class PlanDraft
         Sites = new(keyspaces ?? KeyspaceList.Empty, table, _steps);
     }
 
-    /// <summary>All shards that have places.</summary>
+    /// <summary>All shards in the placement map.</summary>
     public ImmutableArray<ShardPlacements> Shards { get; }
 
     /// <summary>The steps so far.</summary>
     public ImmutableArray<PlacementStep> Steps => _steps.ToImmutable();
 
-    /// <summary>Where copies may stand.</summary>
+    /// <summary>The rules for spreading replicas over zones.</summary>
     public ZoneRules Zones { get; }
 
     /// <summary>Where the replicas of sites may be.</summary>
@@ -68,7 +70,7 @@ internal sealed class PlanDraft
     /// <summary>All members, in order of id.</summary>
     public IEnumerable<NodeFacts> Nodes => _nodes.Values.Select(static node => node.Facts);
 
-    /// <summary>No more is to be begun at once.</summary>
+    /// <summary>True if the plan has reached its maximum number of steps.</summary>
     public bool IsFull => _steps.Count >= _limits.MostSteps;
 
     /// <summary>The labels of the shards, in order. The empty label stands for those that are not tied.</summary>
@@ -88,13 +90,13 @@ internal sealed class PlanDraft
     public bool HasLabel(NodeId node, ShardPlacements shard) =>
         shard.Label.Length == 0 || Find(node)?.Has(shard.Label) == true;
 
-    /// <summary>What is known of a member; null of one that has left the cluster.</summary>
+    /// <summary>Returns the facts about a member; null if it has left the cluster.</summary>
     public NodeFacts? Find(NodeId node) => _nodes.GetValueOrDefault(node)?.Facts;
 
-    /// <summary>True if the node is to be a holder, and is not lost.</summary>
+    /// <summary>True if the node is a member and is not lost.</summary>
     public bool IsThere(NodeId node) => Find(node) is { IsLost: false };
 
-    /// <summary>Bytes of one copy.</summary>
+    /// <summary>The size of the shard's largest replica.</summary>
     public long SizeOf(ShardPlacements shard) => _sizes.GetValueOrDefault(shard.Shard);
 
     /// <summary>True if a member has reported the shard as a volume.</summary>
@@ -103,26 +105,28 @@ internal sealed class PlanDraft
     /// <summary>True if an operator has chosen the member as the shard's leader.</summary>
     public bool IsPinned(NodeId node, ShardPlacements shard) => _pinned.Contains((node, shard.Shard));
 
-    /// <summary>Who is to hold the shard.</summary>
+    /// <summary>The members that should hold the shard.</summary>
     public static NodeId[] HoldersOf(ShardPlacements shard) => [.. shard.Wanted.Where(static placement => placement.Part != ReplicaPart.None).Select(static placement => placement.Node)];
 
-    /// <summary>True if the group is as wanted, the map knows it, and no step of this plan is about it.</summary>
+    /// <summary>True if the shard's reported members are the desired ones, and this plan has no step for it.</summary>
     public bool IsSettled(ShardPlacements shard) => !_touched.Contains(shard.Shard) && shard.Wanted.SequenceEqual(shard.Members);
 
-    /// <summary>True if a copy may be replaced: the group is settled, or waits for somebody who is lost.</summary>
+    /// <summary>True if a replica may be replaced: the group is settled, or waits only for lost members.</summary>
     public bool IsMendable(ShardPlacements shard)
     {
         if (_touched.Contains(shard.Shard) || shard.Members.IsEmpty) { return false; }
         if (Sites.ApplyTo(shard) && !shard.Members.Any(member => IsThere(member.Node))) { return false; }
-        if (shard.Wanted.All(static placement => placement.Part == ReplicaPart.None)) { return true; } // Who was to get the only copy has left the cluster.
+
+        // The target of the only replica has left the cluster.
+        if (shard.Wanted.All(static placement => placement.Part == ReplicaPart.None)) { return true; }
         Placement[] coming = [.. shard.Wanted.Where(placement => placement.Part != ReplicaPart.None && !shard.Members.Contains(placement))];
         return coming.Length > 0
             ? coming.All(placement => !IsThere(placement.Node))
             : shard.Wanted.All(placement => placement.Part != ReplicaPart.None || HandsOverFiles(shard, placement));
     }
 
-    /// <summary>Adds a step, unless the node that gives something up is to be spared.</summary>
-    /// <returns>False: it has enough on its way.</returns>
+    /// <summary>Adds a step, unless the plan is full or the source has too many moves in progress.</summary>
+    /// <returns>True if the step was added.</returns>
     public bool TryAdd(PlacementReason reason, ShardPlacements shard, NodeId to, NodeId from)
     {
         long size = SizeOf(shard);
@@ -146,7 +150,10 @@ internal sealed class PlanDraft
         return true;
     }
 
-    /// <summary>The best of those that may get a copy now, or none: first by zones, then by what it holds beside its weight. The rest is chance, the same for everybody.</summary>
+    /// <summary>
+    /// Chooses the best member that may receive a replica now, or none: first by zone, then by load relative to its
+    /// weight. A deterministic hash breaks ties.
+    /// </summary>
     /// <param name="shard">The shard.</param>
     /// <param name="without">The member that gives up its replica, or none.</param>
     /// <param name="isRepair">True if the shard lacks a replica.</param>
@@ -180,11 +187,14 @@ internal sealed class PlanDraft
     public Int128 LoadWith(NodeId node, long units, string label) =>
         (Int128)(_nodes[node].UnitsOf(label) + units) * 1000 / _nodes[node].Facts.Traits.Weight;
 
-    /// <summary>True if the node may get a copy of the shard now.</summary>
+    /// <summary>True if the node may receive a replica of the shard now.</summary>
     public bool MayGet(NodeId node, ShardPlacements shard) =>
         _nodes.TryGetValue(node, out NodeDraft? draft) && MayGet(draft, shard, _limits.ReceivePercent);
 
-    /// <summary>How many bytes a node holds beyond its share of all that has a number of copies, once there are as many as wanted; each copy counts some more, and what is written to it.</summary>
+    /// <summary>
+    /// Returns each member's share of the shards that have a replication factor, and how far it is above that share.
+    /// Both are in the units of <see cref="UnitsOf"/>, and assume that each shard has its desired number of replicas.
+    /// </summary>
     /// <param name="label">Only the shards that are tied to this label count, and only its members have shares.</param>
     public SortedDictionary<NodeId, (long Above, long Share)> Shares(string label)
     {
@@ -202,13 +212,13 @@ internal sealed class PlanDraft
         return shares;
     }
 
-    /// <summary>What a copy counts in shares.</summary>
+    /// <summary>The weight of one replica: its size, a fixed cost, and its recent writes.</summary>
     public long UnitsOf(ShardPlacements shard) => SizeOf(shard) + _limits.BytesOfCopy + (_paces.GetValueOrDefault(shard.Shard) * _limits.SecondsOfWrites);
 
-    /// <summary>Percent of a node's disk that are taken, with what is on its way; 0 if that is not known.</summary>
+    /// <summary>A node's disk usage in percent, including incoming replicas; 0 if it is unknown.</summary>
     public int PercentOf(NodeId node) => _nodes[node].PercentWith(0);
 
-    /// <summary>A number that nobody chose, the same for all who plan.</summary>
+    /// <summary>A deterministic hash of a shard and a node, which breaks ties alike on every member.</summary>
     public static ulong Chance(ShardId shard, NodeId node)
     {
         unchecked
@@ -239,7 +249,7 @@ internal sealed class PlanDraft
         shard.Wanted.All(placement => placement.Node != node.Facts.Node) && Sites.Allow(node.Facts.Node, shard) &&
         node.PercentWith(SizeOf(shard)) <= percent;
 
-    // That may take long, and must not hold up the repair of another replica.
+    // Handing over the files may take long, and must not delay the repair of another replica.
     private bool HandsOverFiles(ShardPlacements shard, Placement leaving) =>
         IsVolume(shard) && shard.Members.Contains(leaving with { Part = ReplicaPart.Learner });
 

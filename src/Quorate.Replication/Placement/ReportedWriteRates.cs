@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// How much is written to each shard, as its holders have told. Who was restarted has forgotten it, and would look as if it had nothing to do: so for ten minutes a lower pace
-/// changes nothing.
+/// The write rate of each shard, as its holders have reported it. A restarted member has lost its measurements and
+/// would look idle, so a lower rate is ignored for ten minutes.
 /// </summary>
 internal sealed class ReportedWriteRates
 {
@@ -12,12 +12,12 @@ internal sealed class ReportedWriteRates
 
     private readonly Dictionary<ShardId, (long Pace, long Until)> _told = [];
 
-    /// <summary>What a member tells, with the paces that it may have forgotten.</summary>
-    /// <param name="load">As told.</param>
-    /// <param name="milliseconds">By a clock that never goes back.</param>
+    /// <summary>Returns a load report with each write rate raised to the remembered one.</summary>
+    /// <param name="load">The report as it was received.</param>
+    /// <param name="milliseconds">The time on a monotonic clock.</param>
     public NodeLoad Kept(NodeLoad load, long milliseconds) => load with { Shards = [.. load.Shards.Select(held => held with { WritePace = Kept(held, milliseconds) })] };
 
-    /// <summary>Forgets what nobody has told for so long: the shard may be gone.</summary>
+    /// <summary>Drops the rates that have expired, because their shards may be gone.</summary>
     public void Forget(long milliseconds)
     {
         foreach (ShardId old in _told.Where(told => told.Value.Until <= milliseconds).Select(static told => told.Key).ToArray()) { _told.Remove(old); }

@@ -4,17 +4,20 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// How copies are to be spread over zones: no zone has more of a shard's copies than it must, at each level of <c>region/rack</c>. Told as a number, so that a step is good if it
-/// makes that smaller: where zones cannot be even, nothing moves for ever.
+/// Scores the distribution of a shard's replicas over zones. At each level of <c>region/rack</c>, no zone should hold
+/// more replicas than necessary. A move must lower the score, so replicas do not move forever where the zones cannot be
+/// even.
 /// </summary>
 internal sealed class ZoneRules
 {
-    private const int MostAtLevel = 8; // More than there can be too many.
+    private const int MostAtLevel = 8; // The radix of the score. Each level's excess is capped below it.
 
-    private readonly Dictionary<NodeId, int[]> _zones = []; // Of each node, the number of its zone at each level.
-    private readonly int[] _counts; // Zones at each level.
+    private readonly Dictionary<NodeId, int[]> _zones = []; // The id of each node's zone at each level.
+    private readonly int[] _counts; // The number of zones at each level.
 
-    /// <param name="nodes">All that hold copies, or may get one. Who is dead for a while counts where it stands: it will be back.</param>
+    /// <param name="nodes">
+    /// The members that hold or may get replicas, including those that are temporarily down.
+    /// </param>
     public ZoneRules(IReadOnlyCollection<MemberTraits> nodes)
     {
         string[][] names = [.. nodes.Select(static node => node.Zone.Split('/'))];
@@ -35,11 +38,13 @@ internal sealed class ZoneRules
         }
     }
 
-    /// <summary>Those of a cluster. Who is lost, or leaves, will stand nowhere.</summary>
+    /// <summary>The rules for a cluster, without the members that are lost or leaving.</summary>
     public static ZoneRules Of(ImmutableArray<NodeFacts> nodes) =>
         new([.. nodes.Where(static node => node is { IsVoter: true, IsLost: false } && node.Mode != MemberMode.Leaving).Select(static node => node.Traits)]);
 
-    /// <summary>How far a shard's holders are from the rule; 0: they keep to it. The outer levels count for more.</summary>
+    /// <summary>
+    /// Returns the score of a shard's holders, which is 0 if they follow the rule. Outer levels weigh more.
+    /// </summary>
     public int Excess(IReadOnlyCollection<NodeId> holders, int copies)
     {
         int excess = 0;
@@ -49,7 +54,7 @@ internal sealed class ZoneRules
             int tooMany = 0;
             foreach (NodeId holder in holders)
             {
-                // Each holder that is not among the first of its zone is one too many.
+                // Each holder beyond its zone's quota counts as one excess replica.
                 if (!_zones.TryGetValue(holder, out int[]? zones)) { continue; }
                 int before = 0;
                 foreach (NodeId other in holders)

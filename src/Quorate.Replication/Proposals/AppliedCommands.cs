@@ -5,10 +5,11 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Deduplication: the commands that the last entries have applied, and their short replies. Each entry leaves an
-/// <see cref="AppliedRecord"/> in the store, from which the table in memory is rebuilt.
+/// Deduplicates commands (Raft thesis, section 6.3). It knows the commands that recent entries have applied, and their
+/// short replies. Each entry leaves an <see cref="AppliedRecord"/> in the store, from which the in-memory table is
+/// rebuilt.
 /// </summary>
-/// <param name="window">For how many entries a command is recognized: <see cref="NodeConfig.DedupeEntries"/>.</param>
+/// <param name="window">The number of entries for which a duplicate is detected.</param>
 internal sealed class AppliedCommands(int window)
 {
     private const int ForgetAtPart = 8; // Old records are deleted when they exceed this fraction of the window.
@@ -43,7 +44,9 @@ internal sealed class AppliedCommands(int window)
     /// <summary>True if the command was applied.</summary>
     public bool Contains(ulong session, ulong sequence) => _sessions.Contains(session, sequence);
 
-    /// <summary>True if the entry comes so late that an earlier copy of the command may be forgotten.</summary>
+    /// <summary>
+    /// True if the entry is beyond the window, so that an earlier copy of its command may be forgotten.
+    /// </summary>
     public bool IsTooOld(LogIndex firstIndex, LogIndex entry) => entry.Value > firstIndex.Value + (ulong)window;
 
     /// <summary>Rebuilds the table from the store, and sets the clock, which the same records hold.</summary>
@@ -106,7 +109,7 @@ internal sealed class AppliedCommands(int window)
         Writes += engine.Writes - before;
     }
 
-    /// <summary>Releases its buffer if that is larger than this.</summary>
+    /// <summary>Releases the buffer if it is larger than the given size.</summary>
     public void Rest(int keptBytes) => _record.Clear(keptBytes);
 
     // One range deletion is one record in the store. A deletion of each record would double the cost of an entry.

@@ -3,15 +3,16 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// What is kept of an applied entry under <see cref="HostRecords.AppliedKey"/>: stamp u64 | count u32 | commands: session u64 | sequence varint | reply length + 1 varint, 0 if
-/// it was too long | reply. Then the shard's clock varint, which records of earlier versions lack.
+/// Reads the record of an applied entry, which is stored under <see cref="HostRecords.AppliedKey"/>.
+/// Layout: stamp u64 | count u32 | commands | shard clock varint, which earlier versions omit.
+/// A command: session u64 | sequence varint | reply length + 1 varint, or 0 if the reply was not kept | reply.
 /// </summary>
 internal ref struct AppliedRecord
 {
     private ByteReader _reader;
     private uint _left;
 
-    /// <summary>Begins to read one.</summary>
+    /// <summary>Reads the header of a record.</summary>
     public AppliedRecord(ReadOnlySpan<byte> record)
     {
         _reader = new ByteReader(record);
@@ -19,10 +20,10 @@ internal ref struct AppliedRecord
         _left = _reader.U32();
     }
 
-    /// <summary>The entry's stamp.</summary>
+    /// <summary>The entry's timestamp.</summary>
     public HybridTime Stamp { get; }
 
-    /// <summary>The next command; false behind the last, or where the record is malformed.</summary>
+    /// <summary>Reads the next command. Returns false after the last one, or if the record is malformed.</summary>
     public bool TryNext(out ulong session, out ulong sequence, out bool hasReply, out ReadOnlySpan<byte> reply)
     {
         (session, sequence, hasReply) = (0, 0, false);
@@ -37,7 +38,7 @@ internal ref struct AppliedRecord
         return !_reader.Failed;
     }
 
-    /// <summary>Reads what is behind the last command: the shard's clock, or null.</summary>
+    /// <summary>Reads the shard's clock after the last command; null if the record has none.</summary>
     /// <param name="isWhole">False if the record is malformed.</param>
     public long? End(out bool isWhole)
     {
@@ -46,7 +47,7 @@ internal ref struct AppliedRecord
         return clock;
     }
 
-    /// <summary>The record of an entry without commands.</summary>
+    /// <summary>Encodes the record of an entry without commands.</summary>
     public static byte[] OfClock(long clock, HybridTime stamp = default)
     {
         var record = new ByteWriter(32);

@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Decides whether a replica accepts a command, from a client or from another member. When flushes and merges fall
-/// behind, commands are refused here, so that memory and level 0 do not grow. What is in the log is always applied.
+/// Admission control for the commands of clients and of other members. When flushes and compactions fall behind,
+/// commands are refused here, so that memtables and level 0 stay bounded. Committed entries are always applied.
 /// </summary>
 internal sealed class CommandAdmission
 {
@@ -32,8 +32,8 @@ internal sealed class CommandAdmission
     public bool IsIdle => _held.IsEmpty;
 
     /// <summary>
-    /// True if even a command that moves a deadline is refused, so that time must not pass either. The length of the
-    /// next command does not count, because the clock cannot know it. No large command moves a deadline.
+    /// True if even commands that extend a deadline are refused, so that the shard's clock must stop. The size of the
+    /// next command is ignored, because the clock cannot know it. No large command extends a deadline.
     /// </summary>
     public bool HasNoRoom =>
         _proposals.Bytes - _proposals.LargeBytes > Config.MaxWaitingBytes ||
@@ -44,7 +44,7 @@ internal sealed class CommandAdmission
     private bool LacksSpace =>
         _loop.View.DiskNearlyFull && !(_replica.Shard == ShardId.First && Config.HasSpaceForDefault());
 
-    // On a full disk the engine may stay behind until a deletion makes room. Only the memory limits deletions then.
+    // On a full disk the engine may stay behind until a deletion frees space, so only memory limits deletions.
     private bool MayDelete =>
         _replica.Engine.UnflushedBytes < (Config.Engine.MaxWaitingMemTables + 2L) * Config.Engine.MemTableBytes;
 
@@ -102,7 +102,7 @@ internal sealed class CommandAdmission
         _replica.MarkDirty();
     }
 
-    /// <summary>Admits the held requests for which there is room, and refuses those that are late.</summary>
+    /// <summary>Admits the held requests for which there is room, and refuses those past their deadline.</summary>
     public void ReleaseHeld() => _held.Release(_replica.RequestTick);
 
     /// <summary>Admits all held requests, so that a replica that closes treats them like its other ones.</summary>
@@ -111,14 +111,14 @@ internal sealed class CommandAdmission
     private RequestOutcome? Refusal(ProposeRequest request) => Refusal(
         request.Command, _proposals.Bytes, Math.Max(_proposals.LargeBytes, _queue.LargeBytes), request.Command.Length);
 
-    // Says why a command is not admitted now; null if it is. The machine looks at the command only under a shortage.
+    // Returns the reason to refuse a command, or null. The state machine classifies the command only during a shortage.
     private RequestOutcome? Refusal(ReadOnlyMemory<byte> command, long waiting, long large, int more)
     {
         bool isBusy = IsTooMuch(waiting, large, more, command.Length) || _replica.Pressure >= 1000;
         bool lacksSpace = LacksSpace;
         if (!isBusy && !lacksSpace) { return null; }
 
-        // Host commands move replicas off full disks, and let groups forget what they gave away.
+        // Host commands free space: they move replicas off full disks, and trim shards after a split.
         CommandUrgency urgency = RestoreStep.IsWrite(command.Span) ? CommandUrgency.Ordinary
             : HostCommand.Is(command.Span) ? CommandUrgency.FreesSpace
             : _machine.Transactions?.UrgencyOf(command.Span) ?? _machine.UrgencyOf(command.Span);

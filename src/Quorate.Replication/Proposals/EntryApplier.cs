@@ -10,11 +10,11 @@ internal sealed class EntryApplier(
     Replica replica, IStateMachine machine, ReplicaClock clock, CommandSteps steps, LeaderQueue queue,
     AppliedCommands applied, ProposalQueue proposals, ReplyQueue replies, ShardRestore restore)
 {
-    private const int StepKeys = 10_000; // Some tens of milliseconds.
+    private const int StepKeys = 10_000; // The keys per step, which take tens of milliseconds.
     private const long MaxEntryReplyBytes = 8 * 1024 * 1024; // All releases must agree on it.
 
     private readonly ByteWriter _reply = new();
-    private LogIndex _steppedAt; // The entry whose command was not done after a step.
+    private LogIndex _steppedAt; // The last entry that was interrupted. Its elapsed time is counted only once.
     private (int Number, bool IsAwaited) _deferred; // The command that runs in steps, counted from 1 in its entry.
     private int _pausedAfter; // The commands of the current entry that were applied when the turn's time ran out.
     private long _entryReplyBytes;
@@ -23,7 +23,7 @@ internal sealed class EntryApplier(
     public bool IsPaused => _pausedAfter > 0;
 
     /// <summary>Applies an entry, or continues it.</summary>
-    /// <returns>False if a command is not complete or the time has run out. The entry must then come again.</returns>
+    /// <returns>False if a command is incomplete or the time has run out. The caller must pass it again.</returns>
     public bool TryApply(in LogEntry entry, TurnBudget? time)
     {
         var reader = new EntryPayload.Reader(entry.Payload.Span);
@@ -66,7 +66,7 @@ internal sealed class EntryApplier(
             queue.Applying(session, sequence);
             if (applied.IsTooOld(firstIndex, entry.Index))
             {
-                // Nobody can tell any more whether an earlier entry has applied it.
+                // The deduplication table no longer shows whether an earlier entry has applied the command.
                 Probes.TooOld.Hit();
                 proposals.CompleteUnknown(session, sequence);
                 continue;
@@ -124,7 +124,7 @@ internal sealed class EntryApplier(
     /// <summary>Forgets a half-applied entry.</summary>
     public void Abandon() => (_deferred, _pausedAfter) = (default, 0);
 
-    /// <summary>Releases its buffer if that is larger than this.</summary>
+    /// <summary>Releases the buffer if it is larger than the given size.</summary>
     public void Rest(int keptBytes) => _reply.Clear(keptBytes);
 
     private bool ApplyCommand(

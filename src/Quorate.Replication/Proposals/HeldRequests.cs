@@ -4,7 +4,7 @@ namespace Quorate.Replication;
 /// Ordered requests for which a busy replica has no room yet. They wait here instead of being refused, because the
 /// client would retry a refused request behind those that it has sent in the meantime.
 /// </summary>
-/// <param name="refusal">Says why the replica cannot admit a request now; null if it can.</param>
+/// <param name="refusal">Returns the reason why the replica cannot admit a request now, or null.</param>
 /// <param name="admit">Admits a request.</param>
 internal sealed class HeldRequests(Func<ProposeRequest, RequestOutcome?> refusal, Action<ProposeRequest> admit)
 {
@@ -34,7 +34,7 @@ internal sealed class HeldRequests(Func<ProposeRequest, RequestOutcome?> refusal
             if (order.Held.Count > 0) { _orders.Enqueue(order); }
         }
 
-        // Another connection is first next time, so that one cannot take all the room.
+        // Rotates the connections, so that one cannot take all the capacity.
         if (_orders.Count > 1) { _orders.Enqueue(_orders.Dequeue()); }
     }
 

@@ -5,8 +5,8 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The commands that wait at the leader for a place in the log: its own and forwarded ones. It packs them into entries,
-/// small commands before large ones. Commands about members wait apart, until the replica has judged them.
+/// The commands that wait at the leader to be appended, both its own and forwarded ones. The queue packs them into
+/// entries, small commands before large ones. Membership commands wait separately until they are validated.
 /// </summary>
 /// <remarks>
 /// While a backup pauses writes, they join the queue of large commands, and that queue waits. The rules that keep a
@@ -16,24 +16,25 @@ internal sealed class LeaderQueue(
     ShardLoop loop, Replica replica, RaftCore raft, IStateMachine machine, ProposalQueue proposals, OrderGate order,
     WriteThrottle throttle, ReplicaClock clock, PayloadRoom payloads)
 {
-    /// <summary>A command of more bytes is large.</summary>
+    /// <summary>The size above which a command counts as large.</summary>
     public const int MaxSmallBytes = 64 * 1024;
 
     private readonly Queue<Item> _small = [];
     private readonly Queue<Item> _large = [];
     private readonly Queue<Item> _members = [];
     private readonly List<(NodeId Origin, ulong Sequence)> _refused = [];
-    private readonly ByteWriter _head = new(); // Of an entry, or of one command.
+    private readonly ByteWriter _head = new(); // The header of an entry or of one command.
 
-    // A refused change of members is an ordinary command in the log. Until it is applied here, a second copy is not
-    // recognized, and must not be judged differently. It first waits in the queue, then in the entry at this index.
+    // A refused membership change enters the log as an ordinary command. Until it is applied here, a duplicate is not
+    // detected, and must not be validated with another result. It is first in the queue, then in the entry at this
+    // index.
     private bool _isRefusalQueued;
     private LogIndex _refusedAt;
 
     /// <summary>The size of all commands that wait.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>The size of those in the queue of large commands.</summary>
+    /// <summary>The size of the commands in the large queue.</summary>
     public long LargeBytes { get; private set; }
 
     /// <summary>The size of the commands that have left the queues and are not committed yet.</summary>
@@ -66,7 +67,8 @@ internal sealed class LeaderQueue(
                 continue;
             }
 
-            request.SentTick = long.MaxValue / 2; // It is in our own log; only a change of leader can lose it.
+            // The command goes into the local log, so only a change of leader can lose it.
+            request.SentTick = long.MaxValue / 2;
             if (order.Has(command)) { continue; }
             request.Copies++;
             Enqueue(command, NodeId.None);
@@ -81,7 +83,7 @@ internal sealed class LeaderQueue(
     {
         if (raft.Role != Role.Leader || replica.IsHalted || !order.Allows(command)) { return false; }
 
-        // The frame's buffer is the connection's; the command waits longer than that.
+        // The command is copied, because it outlives the connection's frame buffer.
         if (!order.Has(command)) { Enqueue(command with { Command = ByteArrays.Copy(command.Command.Span) }, origin); }
         return true;
     }
@@ -90,8 +92,8 @@ internal sealed class LeaderQueue(
     public void Refuse(NodeId origin, ulong sequence) => _refused.Add((origin, sequence));
 
     /// <summary>
-    /// Keeps a command that its member has given up from entering the log behind later ones. If one is queued, all
-    /// commands are given back, and the others are sent again.
+    /// Keeps a command that has timed out at its member from entering the log after later ones. If such a command is
+    /// queued, all commands are returned to their senders, which send the others again.
     /// </summary>
     public void DropGivenUp(ulong session, ulong sequence)
     {
@@ -102,19 +104,19 @@ internal sealed class LeaderQueue(
     /// <summary>Forgets the place of a command whose entry is being applied.</summary>
     public void Applying(ulong session, ulong sequence) => order.Forget(session, sequence);
 
-    /// <summary>The oldest command about members, or null.</summary>
+    /// <summary>Returns the oldest membership command, or null.</summary>
     public QueuedCommand? PeekMemberCommand() => _members.TryPeek(out Item queued) ? queued.Command : null;
 
-    /// <summary>The number of commands about members that wait.</summary>
+    /// <summary>The number of waiting membership commands.</summary>
     public int MemberCommandCount => _members.Count;
 
-    /// <summary>Moves the oldest command about members behind the others.</summary>
+    /// <summary>Moves the oldest membership command to the end of its queue.</summary>
     public void PostponeMemberCommand() => _members.Enqueue(_members.Dequeue());
 
-    /// <summary>Removes the oldest command about members, which now travels in a membership entry.</summary>
+    /// <summary>Removes the oldest membership command, which was appended in a membership entry.</summary>
     public void RemoveMemberCommand() => Bytes -= _members.Dequeue().Command.Command.Length;
 
-    /// <summary>Replaces the oldest command about members by an ordinary command that changes no member.</summary>
+    /// <summary>Replaces the oldest membership command with an ordinary command that changes no member.</summary>
     public void RefuseMemberCommand(in QueuedCommand ordinary)
     {
         NodeId origin = _members.Peek().Origin;
@@ -190,7 +192,7 @@ internal sealed class LeaderQueue(
         while ((queue.Count > 0 || (clock.WantsEntry && !isLarge)) && throttle.HasRoom(isLarge))
         {
             int count = CountForEntry(queue, isLarge, share);
-            if (isLarge && count == 0) { return true; } // Its predecessor is throttled.
+            if (isLarge && count == 0) { return true; } // The predecessor of the first command is throttled.
             HybridTime stamp = clock.NextStamp(loop.StampMilliseconds, loop.View.Clock.IsConfirmed);
 
             // The commands that wait here came before the timer, so the timer must not overtake them into an earlier
@@ -279,7 +281,7 @@ internal sealed class LeaderQueue(
         return bytes;
     }
 
-    // Returns the room that is left.
+    // Returns the rest of the buffer.
     private static Span<byte> Append(Span<byte> room, ReadOnlySpan<byte> bytes)
     {
         bytes.CopyTo(room);

@@ -14,8 +14,8 @@ internal enum CommandPlace
 }
 
 /// <summary>
-/// The leader's part in keeping commands in order: an ordered command enters the log only behind its predecessor, and
-/// not after its member has given it up. Order.md explains why that suffices.
+/// Enforces the order of commands at the leader. An ordered command enters the log only after its predecessor, and
+/// never after it has timed out at its member. Order.md explains why that suffices.
 /// </summary>
 /// <param name="applied">The commands that were applied.</param>
 internal sealed class OrderGate(AppliedCommands applied)
@@ -56,7 +56,7 @@ internal sealed class OrderGate(AppliedCommands applied)
     public void ForgetPlaces() => _places.Clear();
 
     /// <summary>Records that a member has given up its ordered commands up to a sequence number.</summary>
-    /// <returns>True if that is news.</returns>
+    /// <returns>True if the number is higher than the one known before.</returns>
     public bool GiveUp(ulong session, ulong sequence)
     {
         if (sequence == 0 || sequence <= _givenUp.GetValueOrDefault(session)) { return false; }

@@ -3,51 +3,53 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/*
- * Memory for the payloads of the entries that a leader proposes. The log keeps an entry until it is applied and in the engine's files, and nothing reads a payload after that: what goes
- * to the log's file and to peers is copied when the entry is taken from Raft. So the memory is used again, and a steady stream of commands makes no garbage.
- */
+/// <summary>An arena for the payloads of the entries that a leader proposes.</summary>
+/// <remarks>
+/// The log keeps an entry until it is applied and flushed, and nothing reads its payload after that: the bytes for the
+/// WAL and for peers are copied when the entry is taken from Raft. The memory can therefore be reused, and a steady
+/// stream of commands creates no garbage.
+/// </remarks>
 internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
 {
-    private const int FirstPieceBytes = 4096; // Most groups of a node with many have little in their log.
-    private const int MaxPooledPieces = 5; // A payload of more pieces is rare, so its memory is not used again.
+    private const int FirstPieceBytes = 4096; // On a node with many groups, most logs are small.
+    private const int MaxPooledPieces = 5; // Larger payloads are rare, so their memory is not pooled.
 
     private readonly Queue<(byte[] Piece, LogIndex Last)> _full = [];
     private byte[] _piece = [];
-    private byte[]? _large; // The piece of a large payload that is placed, but not kept yet.
+    private byte[]? _large; // The chunk of a large payload between Place and Keep.
     private int _used;
     private int _placed;
     private LogIndex _last;
 
-    /// <summary>Limits the next pieces while memory is short. Small pieces are not used again.</summary>
+    /// <summary>Limits the size of new chunks while memory is short. Small chunks are not pooled.</summary>
     public int MaxNewPieceBytes { get; set; } = int.MaxValue;
 
     private int NewPieceBytes => Math.Min(pieceBytes, MaxNewPieceBytes);
 
-    /// <summary>Returns memory for a payload. Without <see cref="Keep"/> the next one takes its place.</summary>
+    /// <summary>Allocates memory for a payload. Unless <see cref="Keep"/> follows, the next call reuses it.</summary>
     public Memory<byte> Place(int bytes)
     {
         DropPlaced();
 
-        // A large payload would leave too much of a piece unused.
+        // A large payload would leave too much of a shared chunk unused.
         if (bytes > NewPieceBytes / 2) { return PlaceLarge(bytes); }
         if (bytes > _piece.Length - _used) { BeginPiece(bytes); }
         _placed = bytes;
         return _piece.AsMemory(_used, bytes);
     }
 
-    /// <summary>The payload placed last is that of this entry: it stays until the entry is forgotten.</summary>
+    /// <summary>Keeps the last allocation until the log drops the entry at this index.</summary>
     public void Keep(LogIndex index)
     {
         if (_placed == 0 && _large is null) { return; }
         _used += _placed;
         _placed = 0;
-        _last = LogIndex.Max(_last, index); // An entry may be replaced, by another leader's, and its index used again.
+        _last = LogIndex.Max(_last, index); // Another leader may overwrite an entry, so an index can be used twice.
         if (_large is not null) { _full.Enqueue((_large, _last)); }
         _large = null;
     }
 
-    /// <summary>The log has forgotten all entries up to here.</summary>
+    /// <summary>Frees the chunks whose entries the log has dropped, up to this index.</summary>
     public void Forget(LogIndex through)
     {
         while (_full.TryPeek(out (byte[] Piece, LogIndex Last) full) && full.Last <= through)
@@ -57,7 +59,9 @@ internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
         }
     }
 
-    /// <summary>The log has forgotten all entries up to here, and nothing is proposed for a while: no room is kept for the next, if there is nothing else in it.</summary>
+    /// <summary>
+    /// Like <see cref="Forget"/>, for an idle replica: it also frees the current chunk if no entry uses it.
+    /// </summary>
     public void Rest(LogIndex through)
     {
         DropPlaced();
@@ -95,18 +99,20 @@ internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
     }
 }
 
-/// <summary>Pieces that the logs of a node need no more and will need again: after a flush many are free at once.</summary>
+/// <summary>
+/// A loop's pool of payload chunks. A flush frees many chunks at once, and the logs soon need them again.
+/// </summary>
 /// <param name="overwrites">See <see cref="NodeConfig.OverwritesFreedPayloads"/>.</param>
 internal sealed class SparePieces(bool overwrites)
 {
-    private const byte Nothing = 0xDD; // Whoever reads a payload too late must not find something that looks like one.
+    private const byte Nothing = 0xDD; // Poison, so that a late reader finds no valid payload.
 
     private readonly List<byte[]> _pieces = []; // The oldest comes first.
-    private int _stale; // So many of them were here at the last trim.
+    private int _stale; // The number of chunks that have been in the pool since the last trim.
 
     public int Count => _pieces.Count;
 
-    /// <summary>Returns a piece of this size with arbitrary contents.</summary>
+    /// <summary>Returns a chunk of this size with arbitrary contents.</summary>
     public byte[] Take(int bytes)
     {
         for (int i = _pieces.Count - 1; i >= 0; i--)
@@ -114,7 +120,7 @@ internal sealed class SparePieces(bool overwrites)
             if (_pieces[i].Length == bytes) { return Remove(i); }
         }
 
-        // A new piece replaces spare ones, so all pieces together never exceed what the logs once held.
+        // A new chunk replaces spare ones, so the total never exceeds the peak size of the logs.
         for (int freed = 0; freed < bytes && _pieces.Count > 0;) { freed += Remove(0).Length; }
         return ByteArrays.AllocateUninitialized(bytes);
     }
@@ -125,7 +131,7 @@ internal sealed class SparePieces(bool overwrites)
         _pieces.Add(piece);
     }
 
-    /// <summary>Lets go of the pieces that nobody has needed since the last time.</summary>
+    /// <summary>Drops the chunks that have not been used since the last call.</summary>
     public void Trim()
     {
         _pieces.RemoveRange(0, _stale);

@@ -2,30 +2,32 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Requests of this node that wait for their command to be applied, by sequence number. Numbers are given out in order.</summary>
+/// <summary>
+/// A ring buffer of this node's requests that wait for their commands to be applied, indexed by sequence number.
+/// </summary>
 internal sealed class PendingRequests
 {
     private ProposeRequest?[] _ring = new ProposeRequest?[64];
     private ulong _first = 1;
     private ulong _next = 1;
 
-    /// <summary>Bytes of the commands that wait.</summary>
+    /// <summary>The size of the pending commands.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>Those of the large ones.</summary>
+    /// <summary>The size of the pending commands that are large.</summary>
     public long LargeBytes { get; private set; }
 
     /// <summary>No ordered request up to this number waits any more, and the leader must drop late copies.</summary>
     public ulong GivenUp { get; set; }
 
-    /// <summary>From now on no number is given out that the other has given out. Nothing waits here yet.</summary>
+    /// <summary>Continues after the sequence numbers of another buffer. No request may be pending.</summary>
     public void ContinueAfter(PendingRequests other)
     {
         _first = _next = other._next;
         GivenUp = _next - 1;
     }
 
-    /// <summary>Gives the request the next number.</summary>
+    /// <summary>Adds the request under the next sequence number.</summary>
     public void Add(ProposeRequest request)
     {
         if (_next - _first == (ulong)_ring.Length) { Grow(); }
@@ -34,7 +36,7 @@ internal sealed class PendingRequests
         Count(request.Command.Length, 1);
     }
 
-    /// <summary>Gives a number out that nothing waits with here. Nothing waits at all any more.</summary>
+    /// <summary>Allocates a sequence number without a request. No request may be pending.</summary>
     public ulong Skip()
     {
         Invariant.Holds(_first == _next, $"requests wait from {_first} to {_next}");
@@ -45,7 +47,7 @@ internal sealed class PendingRequests
     /// <summary>The waiting request with this number, or null.</summary>
     public ProposeRequest? Find(ulong sequence) => sequence >= _first && sequence < _next ? this[sequence] : null;
 
-    /// <summary>Removes and gives the waiting request with this number, or null.</summary>
+    /// <summary>Removes and returns the pending request with this number, or null.</summary>
     public ProposeRequest? Take(ulong sequence)
     {
         if (Find(sequence) is not { } request) { return null; }
@@ -58,7 +60,7 @@ internal sealed class PendingRequests
     /// <summary>The oldest waiting request, or null. Requests wait in the order of their deadlines.</summary>
     public ProposeRequest? Oldest => _first < _next ? this[_first] : null;
 
-    /// <summary>Calls for each waiting request, oldest first. The callback must not add or take.</summary>
+    /// <summary>Calls the action for each pending request, oldest first. It must not add or remove requests.</summary>
     public void ForEach(Action<ProposeRequest> action)
     {
         for (ulong i = _first; i < _next; i++)

@@ -72,7 +72,7 @@ internal sealed class ProposalQueue
         (session == _loop.Session ? _pending.Find(sequence) : null) ??
         (_guests.Count == 0 ? null : _guests.GetValueOrDefault((session, sequence)));
 
-    /// <summary>Takes the next request that is to be sent, for the queue of this replica as the leader.</summary>
+    /// <summary>Dequeues the next unsent request, when this replica is the leader.</summary>
     public bool TryTakeUnsent([NotNullWhen(true)] out ProposeRequest? request) =>
         _unsent.TryTake(leaderKeepsOrder: true, out request);
 
@@ -115,7 +115,7 @@ internal sealed class ProposalQueue
         _chunk.Clear();
     }
 
-    /// <summary>The member that got these commands does not lead, or has no room.</summary>
+    /// <summary>Schedules a retry of commands whose receiver was not the leader, or had no room.</summary>
     public void ForwardRefused(List<ulong> sequences)
     {
         foreach (ulong sequence in sequences)
@@ -153,7 +153,7 @@ internal sealed class ProposalQueue
         while (_pending.Oldest is { } oldest && oldest.Sequence <= last) { Fail(oldest); }
     }
 
-    /// <summary>Fails the requests that are late, and sends again those that may be lost.</summary>
+    /// <summary>Fails the requests that are past their deadline, and resends those that may be lost.</summary>
     public void Tick()
     {
         while (_pending.Oldest is { } oldest && oldest.DeadlineTick <= _replica.RequestTick) { Fail(oldest); }

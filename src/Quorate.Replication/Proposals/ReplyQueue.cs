@@ -3,12 +3,12 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The replies of applied commands. They wait until their effects are published, and longer while the first shard has
-/// not followed a change of members (<see cref="Replica.HoldsReplies"/>).
+/// The replies of applied commands. They wait until their effects are published. In the cluster group, they also wait
+/// until the first shard has followed a membership change (<see cref="Replica.HoldsReplies"/>).
 /// </summary>
 internal sealed class ReplyQueue(Replica replica)
 {
-    /// <summary>A buffer that a larger reply has grown is released.</summary>
+    /// <summary>The size above which the reply buffer is released after use.</summary>
     public const int MaxKeptBytes = 1024 * 1024;
 
     private const int MaxSmallBytes = 64 * 1024;
@@ -92,6 +92,6 @@ internal sealed class ReplyQueue(Replica replica)
         _held.Clear();
     }
 
-    /// <summary>Releases its buffer if that is larger than this.</summary>
+    /// <summary>Releases the buffer if it is larger than the given size.</summary>
     public void Rest(int keptBytes) => _bytes.Clear(keptBytes);
 }

@@ -3,13 +3,13 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Which commands the last entries have already applied, so that a retried command takes effect once (Raft thesis, 6.3).
+/// The commands that recent entries have applied, so that a retry takes effect only once (Raft thesis, section 6.3).
 /// </summary>
 /// <remarks>
-/// A command names the index its node had applied when it first sent it. If an entry comes more than a window of entries after
-/// that, the command is refused; if it comes earlier, every entry that could hold the original is still in this table. So the
-/// answer depends on the log alone, although each replica may also remember older commands. A session numbers its commands
-/// one by one, so what it applied is a few runs of numbers, mostly one.
+/// A command carries the commit index that its node knew when it admitted the command. If its entry comes more than one
+/// window after that index, the command is refused. Otherwise every entry that could hold the original is still in this
+/// table. The result therefore depends only on the log, although a replica may also remember older commands. A session
+/// numbers its commands consecutively, so the table stores ranges of numbers, usually one per session.
 /// </remarks>
 internal sealed class SessionTable
 {
@@ -58,7 +58,7 @@ internal sealed class SessionTable
         }
     }
 
-    /// <summary>Forgets runs that no entry after <paramref name="index"/> has touched.</summary>
+    /// <summary>Drops the ranges that no entry after <paramref name="index"/> has extended.</summary>
     public void ForgetThrough(LogIndex index)
     {
         List<ulong>? emptied = null;
@@ -72,7 +72,7 @@ internal sealed class SessionTable
         _lastRuns = null;
     }
 
-    /// <summary>Forgets all.</summary>
+    /// <summary>Empties the table.</summary>
     public void Clear()
     {
         _sessions.Clear();

@@ -3,15 +3,15 @@ using System.Diagnostics.CodeAnalysis;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The pending requests that are to go to the leader, for the first time or again. An ordered request leaves after its
-/// predecessor, and is sent again whenever its predecessor is.
+/// The pending requests that must be sent to the leader, for the first time or again. An ordered request is sent after
+/// its predecessor, and again whenever its predecessor is.
 /// </summary>
 /// <param name="pending">All requests that wait for their command to be applied.</param>
 internal sealed class UnsentRequests(PendingRequests pending)
 {
     private readonly Queue<ProposeRequest> _queue = [];
 
-    /// <summary>How many are queued.</summary>
+    /// <summary>The number of queued requests.</summary>
     public int Count => _queue.Count;
 
     /// <summary>Queues a request that has just got its sequence number, and links it to its predecessor.</summary>

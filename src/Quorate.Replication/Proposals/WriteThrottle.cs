@@ -1,13 +1,13 @@
 namespace Quorate.Replication;
 
-/// <summary>Limits the bytes that a leader proposes in each tick while flushes and merges fall behind.</summary>
+/// <summary>Limits the bytes that a leader proposes in each tick while flushes and compactions are behind.</summary>
 /// <remarks>
 /// Large commands cause most of the backlog, so they are throttled first. Small commands continue meanwhile: they
 /// neither wait for large ones nor are refused because of them.
 /// </remarks>
 internal sealed class WriteThrottle(Replica replica)
 {
-    private const int SlowedFrom = 500; // Thousandths of the engine's pressure, at 1000 of which it refuses.
+    private const int SlowedFrom = 500; // The write pressure at which throttling begins. At 1,000, writes are refused.
     private const int SmallOnlyFrom = 600;
 
     // Bytes that may still be proposed in this tick. A negative number is a debt that the next ticks pay.

@@ -3,17 +3,20 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// What the answer to a round of ReadIndex proves: whoever has applied the index lacks nothing that was acknowledged before the round was asked for.
-/// So two looks at this node's own clock tell how old a view is at most, whatever the clocks of others show.
+/// The result of a ReadIndex round. A replica that has applied the index has every write that was acknowledged before
+/// the round began. Two readings of this node's own clock therefore bound the staleness of a view, regardless of other
+/// clocks.
 /// </summary>
-/// <param name="askedAt">When, or a tick before; see <see cref="ShardLoop.Milliseconds"/>.</param>
-/// <param name="index">The answer.</param>
+/// <param name="askedAt">
+/// When the round began, or up to a tick earlier; see <see cref="ShardLoop.Milliseconds"/>.
+/// </param>
+/// <param name="index">The read index.</param>
 internal sealed class ReadProof(long askedAt, LogIndex index)
 {
     public long AskedAt { get; } = askedAt;
 
     public LogIndex Index { get; } = index;
 
-    /// <summary>A reader has asked for the next one. That two do so at once does no harm.</summary>
+    /// <summary>True once a reader has requested the next round. A race between two readers is harmless.</summary>
     public bool IsBeingRenewed { get; set; }
 }

@@ -4,9 +4,9 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The reads that wait at a replica. All linearizable reads that came since the last flush share one round of ReadIndex
-/// (Raft thesis, 6.4). A session that has seen more than the replica has applied first waits a moment for that state,
-/// which is usually on its way.
+/// The reads that wait at a replica. All linearizable reads that arrived since the loop's last flush share one
+/// ReadIndex round (Raft thesis, section 6.4). A session read that is ahead of the replica first waits briefly for the
+/// missing entries, which are usually in flight.
 /// </summary>
 internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, ReplicaClock clock)
 {
@@ -15,13 +15,13 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     private readonly List<ReadRequest> _patientReads = [];
     private readonly List<ReadRound> _rounds = [];
     private ReadRound _nextRound = new();
-    private ReadRound? _spareRound; // Was served, and is empty again.
+    private ReadRound? _spareRound; // An empty round, kept for reuse.
     private int _waitingReads;
 
-    /// <summary>What the last answer to a round has proved; null: there was none. Any thread.</summary>
+    /// <summary>The result of the latest answered round; null before the first. Any thread.</summary>
     public ReadProof? LastRound { get; private set; }
 
-    /// <summary>The same of the last round whose index is applied here. Any thread.</summary>
+    /// <summary>The result of the latest round whose index this replica has applied. Any thread.</summary>
     public ReadProof? LastServedRound { get; private set; }
 
     /// <summary>
@@ -38,7 +38,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     /// <summary>Continues the contexts of an earlier replica in the same run of the node.</summary>
     public void ContinueAfter(ulong context) => LastContext = context;
 
-    /// <summary>Takes a read; it is completed in any case, by its deadline at the latest.</summary>
+    /// <summary>Queues a read. It is always completed, at the latest by its deadline.</summary>
     public void Read(ReadRequest request)
     {
         if (_waitingReads >= loop.Config.MaxWaitingReads)
@@ -55,7 +55,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         replica.MarkDirty();
     }
 
-    /// <summary>Begins a round that nobody waits for.</summary>
+    /// <summary>Begins a round without a reader, to refresh <see cref="LastRound"/>.</summary>
     public void Renew() => Read(new Renewal { Shard = replica.Shard });
 
     /// <summary>Asks Raft for a read index on behalf of all new reads.</summary>
@@ -71,7 +71,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         raft.ReadIndex(LastContext);
     }
 
-    /// <summary>Takes Raft's answers to the rounds.</summary>
+    /// <summary>Records the read indexes that Raft has confirmed, and serves the reads that are ready.</summary>
     public void TakeReadStates(in Ready ready)
     {
         foreach (ReadState state in ready.Reads)
@@ -83,7 +83,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
 
         foreach (ulong context in ready.DroppedReads)
         {
-            // Not at once: there is no leader, or it cannot answer yet.
+            // Retry after a heartbeat interval: there is no leader, or it cannot answer yet.
             if (FindRound(context) is { Index: null } round)
             {
                 round.AskedTick = loop.Now - ReadRetryTicks + loop.Config.Raft.HeartbeatTicks;
@@ -93,7 +93,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         if (!ready.Reads.IsEmpty) { Serve(); }
     }
 
-    // Of all rounds within a tick one is enough.
+    // One proof per tick is enough, because all rounds of a tick have the same start time.
     private static ReadProof Newer(ReadProof? known, ReadRound round) =>
         known is not null && known.AskedAt >= round.AskedAt ? known : new(round.AskedAt, round.Index!.Value);
 
@@ -139,7 +139,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     // Half an election timeout, as etcd's 500 ms: a lost message must not cost a read its deadline.
     private int ReadRetryTicks => Math.Max(1, loop.Config.Raft.ElectionTicks / 2);
 
-    /// <summary>Repeats the rounds that are unanswered, and fails the reads that are late.</summary>
+    /// <summary>Retries the unanswered rounds, and fails the reads that are past their deadline.</summary>
     public void Tick()
     {
         bool isLate = false;
@@ -155,7 +155,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         FailLate(NewReads);
     }
 
-    /// <summary>Starts all unanswered rounds again as one. An index that is found later is as good.</summary>
+    /// <summary>Merges all unanswered rounds into the next one. A later read index is also valid for them.</summary>
     public void Retry()
     {
         foreach (ReadRound round in _rounds)
@@ -193,7 +193,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         _waitingReads = 0;
     }
 
-    // False: nothing that is applied here will tell.
+    // Returns false if the local state cannot prove that it has what the session has seen.
     private bool TryWaitForState(ReadRequest request)
     {
         if (request.Level.Kind != ReadKind.Session || replica.IsHalted || replica.IsBlank) { return false; }
@@ -229,11 +229,11 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         }
         catch (Exception refusal) when (refusal is DiskException or CorruptFileException)
         {
-            return false; // The read will meet it too, and report it.
+            return false; // The read itself will hit the same error, and report it.
         }
     }
 
-    // Who has waited long enough asks the leader. They came in this order.
+    // Session reads that have waited long enough fall back to ReadIndex. The list is ordered by that deadline.
     private void TickPatientReads()
     {
         int late = 0;

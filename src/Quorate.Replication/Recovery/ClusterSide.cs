@@ -9,7 +9,7 @@ namespace Quorate.Replication;
 /// id u64, time varint, peer URLs text.
 /// </remarks>
 /// <param name="Cluster">The cluster.</param>
-/// <param name="Node">The member that says this.</param>
+/// <param name="Node">The member that reports this.</param>
 /// <param name="Members">Its side, including itself.</param>
 /// <param name="GivenUp">The members that this side has given up.</param>
 internal sealed record ClusterSide(
@@ -34,7 +34,7 @@ internal sealed record ClusterSide(
         return isValid ? new(cluster, node, [.. members], [.. givenUp]) : null;
     }
 
-    /// <summary>Its bytes.</summary>
+    /// <summary>Encodes the record.</summary>
     public byte[] Write()
     {
         var writer = new ByteWriter();

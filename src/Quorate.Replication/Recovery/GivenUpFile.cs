@@ -13,7 +13,7 @@ internal sealed record GivenUpFile(ImmutableSortedSet<NodeId> Members, NodeId By
     private const string Format = "quorate-given-up 1";
 
     /// <summary>Reads the file, if there is one.</summary>
-    /// <exception cref="CorruptFileException">It is not as it was written.</exception>
+    /// <exception cref="CorruptFileException">The file is corrupt.</exception>
     public static GivenUpFile Read(IFileSystem files)
     {
         var found = new GivenUpFile([], NodeId.None);
@@ -39,7 +39,7 @@ internal sealed record GivenUpFile(ImmutableSortedSet<NodeId> Members, NodeId By
     }
 
     /// <summary>Replaces the file. It is durable when this returns.</summary>
-    /// <exception cref="DiskException">The disk refused.</exception>
+    /// <exception cref="DiskException">A disk operation failed.</exception>
     public void Write(IFileSystem files)
     {
         List<string> lines = [Format, .. Members.Select(static member => Line("member", member))];

@@ -42,7 +42,7 @@ public sealed class KnownMembers
     /// <summary>The other members, in the order in which this one has heard of them.</summary>
     public ImmutableList<KnownMember> All { get; private set; } = [];
 
-    /// <summary>Adds what is known of a member. The earliest time and the latest address count.</summary>
+    /// <summary>Merges what is known about a member. The earliest time and the latest address win.</summary>
     public void Note(KnownMember member)
     {
         if (All.Find(one => one.Id == member.Id) is not { } old)

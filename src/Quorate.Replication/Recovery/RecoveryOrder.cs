@@ -37,7 +37,7 @@ public sealed record RecoveryOrder(NodeId Member)
     /// <summary>Reads what <see cref="Encode"/> wrote; null if the bytes are anything else.</summary>
     public static RecoveryOrder? Decode(ReadOnlySpan<byte> bytes) => RecoveryCodec.DecodeOrder(bytes);
 
-    /// <summary>Its bytes, for the way to the member.</summary>
+    /// <summary>Encodes the order for its member.</summary>
     public byte[] Encode() => RecoveryCodec.Encode(this);
 }
 

@@ -113,7 +113,8 @@ internal sealed class RecoveryPlanner
             : plan with { Objection = $"{plan.Gap}; to take over anyway, run quorate recover --allow-partial" };
     }
 
-    // It judges before the fence, and again when all rest before the first seal. In between, members may be replaying.
+    // The planner checks before the fence, and again before the first seal, once no replica can apply more. In between,
+    // members may be replaying their logs.
     private RecoveryPlan Judge(RecoveryPlan plan, TakeoverRules region, SortedSet<NodeId> recorded)
     {
         NodeId[] added = [.. plan.GivenUp.Intersect(_members).Except(recorded)];
@@ -136,7 +137,7 @@ internal sealed class RecoveryPlanner
 
     private static string NamesOf(IEnumerable<NodeId> members) => string.Join(", ", members);
 
-    // That is the last step. New members may join from then on, and need not answer yet.
+    // The removal is the last step. New members may join from then on, and need not answer yet.
     private bool AreConfirmedRemoved() => _request is { GivenUp.IsEmpty: false } && _keeper.Live.Any(replica =>
         replica.Place.Node == Leader && !replica.Places.Any(place => _request.GivenUp.Contains(place.Node)));
 
@@ -268,7 +269,7 @@ internal sealed class RecoveryPlanner
         return left == 0 ? null : left == 1 ? "1 shard gets a quorum" : $"{left} shards get a quorum";
     }
 
-    // If not, it orders the next step.
+    // Returns true if the shard has a quorum. Otherwise it orders the next step, if there is one.
     private bool IsRecovered(SurvivingShard shard)
     {
         if (shard.IsBeingCreated || shard.IsForcing || shard.Best is null) { return false; }
@@ -324,13 +325,13 @@ internal sealed class RecoveryPlanner
             shard.All.Any(replica => replica.Id == wanted.Replica && replica.Is(ReplicaStates.Removed)))
         .Select(static wanted => wanted with { Part = ReplicaPart.None });
 
-    // A member that has an empty replica, or else one that has none and can get one from the map.
+    // Chooses a member that has an empty replica, or else one that has none and can get one from the map.
     private NodeId EmptyHostOf(SurvivingShard shard) =>
         shard.Live.FirstOrDefault(static replica => !replica.Is(ReplicaStates.Wiped))?.Place.Node ??
         _survivors.FirstOrDefault(survivor => _members.Contains(survivor) && !shard.Mapped.Wanted.IsEmpty &&
             shard.All.All(replica => replica.Place.Node != survivor));
 
-    // Always false: once the shard has a log, it is recovered like any other.
+    // Always returns false, because a shard that has a log is then recovered like any other.
     private bool StartEmpty(SurvivingShard shard)
     {
         if (shard.IsForcing) { return false; }

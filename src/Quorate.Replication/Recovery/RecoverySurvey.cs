@@ -47,10 +47,10 @@ public sealed record RecoverySurvey(NodeId Member)
     /// <summary>Reads what <see cref="Encode"/> wrote; null if the bytes are anything else.</summary>
     public static RecoverySurvey? Decode(ReadOnlySpan<byte> bytes) => RecoveryCodec.DecodeSurvey(bytes);
 
-    /// <summary>Its bytes, for the way to the planner.</summary>
+    /// <summary>Encodes the survey for the planner.</summary>
     public byte[] Encode() => RecoveryCodec.Encode(this);
 
-    /// <summary>The survey with more peers that the member hears.</summary>
+    /// <summary>Returns a copy of the survey with further peers that the member hears.</summary>
     public RecoverySurvey Hearing(IEnumerable<NodeId> peers) => this with { Hears = [.. Hears.Union(peers).Order()] };
 
     internal static RecoverySurvey Of(NodeCore node, ImmutableArray<Replica> replicas, ImmutableArray<NodeId> hears)
@@ -125,7 +125,7 @@ internal sealed record MappedShard(ShardId Shard, string Keyspace)
     }
 }
 
-/// <summary>What a replica is doing, as far as recovery cares. The numbers are sent.</summary>
+/// <summary>The states of a replica that matter to a recovery. The numbers are sent between members.</summary>
 [Flags]
 internal enum ReplicaStates : byte
 {
@@ -168,7 +168,9 @@ internal sealed record ReplicaSurvey(ShardId Shard, ReplicaPlace Place, Term Ter
     /// <summary>The nodes of all their members.</summary>
     public ImmutableArray<ReplicaPlace> Places { get; init; } = [];
 
-    /// <summary>The timestamp of its newest command, or the later time up to which a standby replica has all.</summary>
+    /// <summary>
+    /// The timestamp of its newest command, or the later time up to which a standby replica is complete.
+    /// </summary>
     public HybridTime LastStamp { get; init; }
 
     /// <summary>See <see cref="ShardStatus.Revision"/>.</summary>

@@ -4,14 +4,14 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Keeps telling the members that a recovery has given up, and finds out whether this member is one of them. They may
-/// have removed the survivors or given them up in turn, and then no longer look for them. The host carries the
-/// questions and the answers, and runs a round every second.
+/// Keeps notifying the members that a recovery has given up, and finds out whether this member is one of them. They may
+/// have removed the survivors or given them up in turn, and then no longer contact them. The host carries the requests
+/// and the replies, and runs a round every second.
 /// </summary>
 /// <remarks>
-/// A member believes only a <see cref="ClusterSide"/> from an address that it has on record, where TLS proves who
-/// answers. A question merely prompts it to ask back. Its format: u8 (0x47) | u8 (1) | cluster u64 | the given-up
-/// member that the asker expects u64, or 0.
+/// A member trusts a <see cref="ClusterSide"/> only from an address that it has on record, where TLS authenticates the
+/// responder. An incoming request only prompts it to send its own. A request is: u8 (0x47) | u8 (1) | cluster u64 | the
+/// given-up member that the sender expects u64, or 0.
 /// </remarks>
 /// <param name="files">The data directory.</param>
 public sealed class SideWatch(IFileSystem files)

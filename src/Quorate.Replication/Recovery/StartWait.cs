@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Keeps a restarted member from campaigning while another member may have given it up. A survivor sends such a member
-/// nothing but the notice, so any other frame clears its sender. See Recovery.md.
+/// Keeps a restarted member from campaigning while another member may have given it up. A survivor sends a given-up
+/// member only the notice of that, so any other frame shows that its sender has not given this member up. See
+/// Recovery.md.
 /// </summary>
 internal sealed class StartWait(NodeCore node)
 {

@@ -6,7 +6,7 @@ namespace Quorate.Replication;
 /// <summary>Runs the rest of a long command on a fiber, one step in each turn of the loop.</summary>
 internal sealed class CommandSteps(ShardLoop loop, Replica replica) : ICommandSteps
 {
-    /// <summary>The work of an ordinary step: some milliseconds.</summary>
+    /// <summary>The units of work in an ordinary step, which takes a few milliseconds.</summary>
     public const int DefaultWork = 2048;
 
     private const int MaxPressure = 500; // Half of the pressure at which writes are refused.
@@ -28,12 +28,12 @@ internal sealed class CommandSteps(ShardLoop loop, Replica replica) : ICommandSt
     public long BusyTicks { get; private set; }
 
     /// <summary>
-    /// True if the next step must wait for a flush or for memory. A tick or a job's end comes back to it.
+    /// True if the next step must wait for a flush or for memory. The next tick or finished job retries it.
     /// </summary>
     public bool IsWaiting => IsEngineBehind(replica.Engine) || WaitsForMemory ||
         (StepWork < DefaultWork && _lastStepTick == loop.Now && replica.Buggify("slow-steps"));
 
-    // A step may wait long for a merge. If it waits even longer, the disk is full or hangs.
+    // A step may wait a long time for a compaction. A wait beyond this limit means that the disk is full or hung.
     private long MaxStallTicks => 10L * loop.Config.RequestTicks;
 
     private bool WaitsForMemory =>
@@ -70,7 +70,7 @@ internal sealed class CommandSteps(ShardLoop loop, Replica replica) : ICommandSt
         return false;
     }
 
-    /// <summary>Counts a tick.</summary>
+    /// <summary>Adds a tick to <see cref="BusyTicks"/>, unless the command has stalled.</summary>
     public void Tick()
     {
         if (IsActive && (WaitsForMemory || loop.Now - _lastStepTick < MaxStallTicks)) { BusyTicks++; }
@@ -85,7 +85,7 @@ internal sealed class CommandSteps(ShardLoop loop, Replica replica) : ICommandSt
         loop.LargeCommands.Remove(this);
     }
 
-    // Views keep older memtables alive meanwhile, so only one may wait for its flush.
+    // Open views keep older memtables in memory during the command, so only one memtable may wait for its flush.
     private bool IsEngineBehind(StorageEngine engine) => engine.IsSpilling &&
         (engine.UnflushedBytes >= 2L * loop.Config.Engine.MemTableBytes || engine.Pressure >= MaxPressure);
 }

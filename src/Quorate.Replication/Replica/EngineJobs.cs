@@ -4,19 +4,21 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Starts the flushes and compactions of a replica's engine, and repeats those that the disk refuses.
+/// Starts the flushes and compactions of a replica's engine, and retries those that fail with a transient disk error.
 /// </summary>
 internal sealed class EngineJobs(ShardLoop loop, Replica replica)
 {
     private const int DamagePause = 60; // In election timeouts.
 
     private long _retryTick;
-    private long _mergeTick; // Until then a member without peers only flushes, because its merges meet damage.
+
+    // Until this tick, a member without peers only flushes, because its compactions run into corrupt data.
+    private long _mergeTick;
 
     /// <summary>True while jobs wait for a later tick.</summary>
     public bool IsPostponed => _retryTick != 0;
 
-    /// <summary>Starts the jobs that the engine wants.</summary>
+    /// <summary>Starts the flushes and compactions that are due.</summary>
     public void Start()
     {
         if (IsPostponed || replica.IsHalted) { return; }
@@ -31,13 +33,14 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
         }
         catch (CorruptFileException damage)
         {
-            // To choose a compaction, the engine reads what its filter needs. Most callers would let the node stop.
+            // To choose a compaction, the engine reads the data that its filter needs. The exception is handled here,
+            // because in most callers it would stop the node.
             Postpone();
             MetDamage(damage);
         }
         catch (DiskException refusal) when (FileJob.IsSurvivable(refusal))
         {
-            Postpone(); // Closed files are opened for that choice, and there may be too many.
+            Postpone(); // Choosing a job reopens closed files, which can exceed the limit on open files.
         }
     }
 

@@ -4,7 +4,8 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Drops entries from the log in memory once the files hold them, except for a tail for slow followers.
+/// Compacts the in-memory Raft log once its entries are flushed to the engine's files. It retains a tail of entries for
+/// slow followers.
 /// </summary>
 internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
 {
@@ -15,18 +16,21 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
     private readonly Queue<(LogIndex Index, long Bytes)> _marks = [];
     private readonly long _flushBytes = Math.Max(MinFlushBytes, loop.Config.Engine.MemTableBytes / 2L * 3);
     private long _markBytes;
-    private long _markedBytes; // Of all marks.
-    private LogIndex _lastHuge; // An entry that is flushed before the next large one, since it had many copies.
+    private long _markedBytes; // Invariant: the sum of the bytes in _marks.
+
+    // The last very large entry. It has many copies in memory, so it must be flushed before the next large command is
+    // proposed.
+    private LogIndex _lastHuge;
 
     /// <summary>The memory of the payloads of the entries that this replica proposes.</summary>
     public PayloadRoom Payloads { get; } = new(loop.SparePieces, MaxStepBytes(loop.Config));
 
-    // A log holds up to a step of entries and a piece of payloads that no flush frees. When hundreds of replicas share
-    // little memory, both must shrink with the share of each.
+    // A log holds up to one step of entries and one chunk of payloads that no flush frees. When hundreds of replicas
+    // share little memory, both must shrink with each replica's share.
     private int StepBytes =>
         (int)Math.Min(MaxStepBytes(loop.Config), Math.Max(MinStepBytes, loop.WriteMemory.RetainBytes / 4));
 
-    /// <summary>Counts an entry that is applied.</summary>
+    /// <summary>Accounts for an entry that has been applied.</summary>
     public void Applied(in LogEntry entry)
     {
         _markBytes += EntryOverhead + entry.Payload.Length;
@@ -37,16 +41,18 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
         (_markedBytes, _markBytes) = (_markedBytes + _markBytes, 0);
     }
 
-    /// <summary>True if the entries that are applied but not flushed take more memory than a memtable does.</summary>
+    /// <summary>True if the applied but unflushed entries take more memory than one and a half memtables.</summary>
     public bool IsFlushDue(LogIndex flushed) => UnflushedExceeds(flushed, _flushBytes);
 
-    /// <summary>True if they take so much that a shard at rest should not leave them in the node's log.</summary>
+    /// <summary>True if the unflushed entries are large enough that an idle shard should flush them.</summary>
     public bool IsWorthFlush(LogIndex flushed) => UnflushedExceeds(flushed, MinFlushBytes);
 
-    /// <summary>True if they take so much that large commands must wait for the flush.</summary>
+    /// <summary>True if the unflushed entries are so large that large commands must wait for the flush.</summary>
     public bool IsBacklogged(LogIndex flushed) => UnflushedExceeds(flushed, _flushBytes / 3 * 4);
 
-    /// <summary>Drops applied entries up to an index, in steps, until at most so many bytes are left.</summary>
+    /// <summary>
+    /// Drops entries up to <paramref name="last"/>, in steps, until the log is within the given size.
+    /// </summary>
     public void Trim(LogIndex last, long retainedBytes)
     {
         long excess = raft.LogBytes - retainedBytes;
@@ -64,7 +70,7 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
         Payloads.Forget(compactTo);
     }
 
-    /// <summary>Drops all entries, which the files must hold.</summary>
+    /// <summary>Drops all entries. The caller must have flushed them.</summary>
     public void DropAll()
     {
         raft.CompactLog(raft.LastIndex);
@@ -72,7 +78,7 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
         Reset();
     }
 
-    /// <summary>Starts to count again, because the log is empty.</summary>
+    /// <summary>Resets the accounting, because the log is empty.</summary>
     public void Reset()
     {
         _marks.Clear();

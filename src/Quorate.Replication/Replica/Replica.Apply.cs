@@ -8,24 +8,24 @@ namespace Quorate.Replication;
 /// <summary>Applies committed entries and installs snapshots: the two ways in which the state changes.</summary>
 internal sealed partial class Replica
 {
-    private const int MaxPrefetches = 1024; // For one turn, because the loop waits when the disk's queue is full.
+    private const int MaxPrefetches = 1024; // Per turn, because the loop blocks if the disk's queue is full.
 
     private bool _isRemoved;
     private bool _isFlushWanted;
-    private int _level; // The highest of all entries applied.
-    private int _logLevel; // No entry after those in the log may have a lower level.
-    private LogPosition _unpublished; // The last entry before an unfinished one, unless it is published.
+    private int _level; // The highest feature level of any applied entry.
+    private int _logLevel; // The lower bound that the entries in the log set for the level of new ones.
+    private LogPosition _unpublished; // The last applied entry before a partly applied one, if not published yet.
 
     /// <summary>Holds committed entries back on a standby member.</summary>
     public StandbyGate Gate { get; }
 
-    /// <summary>The term and the timestamp of the entry whose commands are applied, or were applied last.</summary>
+    /// <summary>The term and the timestamp of the command entry that is being applied, or was last.</summary>
     public (Term Term, HybridTime Stamp) Applying { get; private set; }
 
-    /// <summary>Lets the disk begin with what the entries that are on their way to the log will look up.</summary>
+    /// <summary>Prefetches the data that the newly appended entries will read when they are applied.</summary>
     public void PrefetchFor()
     {
-        if (IsHalted) { _foreseen.Clear(); } // It applies nothing, and the damage may be what it would look at.
+        if (IsHalted) { _foreseen.Clear(); } // A halted replica applies nothing, and must not read corrupt data.
         if (_steps.IsActive) { _foreseen.Clear(); } // The machine is in the middle of a command.
         long end = _engine.Prefetches + MaxPrefetches;
         foreach (LogEntry entry in _foreseen)
@@ -40,7 +40,7 @@ internal sealed partial class Replica
         _foreseen.Clear();
     }
 
-    /// <summary>Applies committed entries until the bytes or the time are used up, or none is left.</summary>
+    /// <summary>Applies committed entries until the byte or time budget is spent, or none is left.</summary>
     public void ApplySlice(long budget, TurnBudget? time)
     {
         if (_steps.IsActive && !_steps.TryFinish())
@@ -53,7 +53,7 @@ internal sealed partial class Replica
 
         if (_restore.AwaitsFlush)
         {
-            RequestFlush(); // The end of the flush, or a tick, comes back to it.
+            RequestFlush(); // The end of the flush, or the next tick, resumes applying.
             return;
         }
 
@@ -63,7 +63,7 @@ internal sealed partial class Replica
         // If every slice ended within an entry, nothing would ever be published.
         if (Buggify("apply-one-entry") || _applier.IsPaused) { budget = 1; }
 
-        // What steps write must not pile up in memory; the end of a flush, or a tick, comes back to it.
+        // Bounds the unflushed writes of a multi-step command. The end of a flush, or the next tick, resumes it.
         if (_machine.IsUnfinished && _engine.UnflushedBytes > Config.Engine.MaxWaitingMemTables * (long)Config.Engine.MemTableBytes)
         {
             _jobs.Start();
@@ -100,12 +100,12 @@ internal sealed partial class Replica
             _log.Applied(entry);
             position = entry.Position;
             AppliedBytes += entry.Payload.Length;
-            if (_engine.IsMemTableFull) { budget = 0; } // A short command may write much, and only a publish gives the memory to a flush.
+            if (_engine.IsMemTableFull) { budget = 0; } // A short command may write a lot, and a flush needs a publish.
             if (_engine.IsSpilling || _replies.IsLarge) { budget = 0; }
             if (_restore.AwaitsFlush || (_committed.Count > 0 && time?.IsSpentAfterStep() == true)) { budget = 0; }
             if (_check.BeginsAt(entry.Index))
             {
-                // A view shows what is published: all replicas must hash the state at this very entry.
+                // A view shows the published state, and all replicas must hash the state at exactly this entry.
                 Publish(position);
                 position = default;
                 _check.BeginHash();
@@ -121,13 +121,13 @@ internal sealed partial class Replica
         MarkDirty();
     }
 
-    /// <summary>Bytes of entries that it has applied since it was opened.</summary>
+    /// <summary>The payload bytes that the replica has applied since it was opened.</summary>
     public long AppliedBytes { get; private set; }
 
-    /// <summary>True while it has applied a part of an entry.</summary>
+    /// <summary>True while an entry is partly applied.</summary>
     public bool IsUnfinished => _machine.IsUnfinished || _steps.IsActive || _applier.IsPaused;
 
-    /// <summary>True while it is in its loop's <see cref="ApplyQueue"/>.</summary>
+    /// <summary>True while the replica is in its loop's <see cref="ApplyQueue"/>.</summary>
     public bool WaitsToApply { get; set; }
 
     /// <summary>The <see cref="IStateMachine.Revision"/> of the published state.</summary>
@@ -139,10 +139,10 @@ internal sealed partial class Replica
     /// <summary>The transactions in the published state.</summary>
     public TransactionCounts Transactions { get; private set; }
 
-    // A leader judges changes of members by its store, so the shard that keeps them never shows half an entry there.
+    // A leader validates membership changes against its store, so the shard that holds the members never pauses.
     private bool MayPause => !IsSystem || _records.State == ClusterRecordsState.Given;
 
-    /// <summary>Asks for a flush of all that is applied. At most one at a time.</summary>
+    /// <summary>Requests a flush of all applied entries, unless a requested flush is still pending.</summary>
     public void RequestFlush()
     {
         if (_flushAskedFor > _engine.Flushed.Index) { return; }
@@ -151,10 +151,10 @@ internal sealed partial class Replica
         _jobs.Start();
     }
 
-    /// <summary>Asks for a flush once the entries that are being applied are published.</summary>
+    /// <summary>Requests a flush once the entries that are being applied are published.</summary>
     public void FlushAfterSlice() => _isFlushWanted = true;
 
-    // Commands that write little, such as messages, never fill a memtable. Only a flush lets the log drop them.
+    // Commands that write little, such as pub/sub, never fill a memtable, but only a flush lets the log drop them.
     private void FlushForLog()
     {
         if (_log.IsFlushDue(_engine.Flushed.Index)) { RequestFlush(); }
@@ -170,7 +170,7 @@ internal sealed partial class Replica
         PublishMap();
         ReclaimIfWorthIt();
 
-        // Only now: a client that gets a reply must find its write in the next view.
+        // Replies go out only after the publish, so that a client finds its write in the next view.
         _replies.Send();
         _loop.Host.Applied(Shard, position.Index);
         _reads.Serve();
@@ -178,7 +178,7 @@ internal sealed partial class Replica
         _loop.ReopenGates();
     }
 
-    /// <summary>Stops the snapshot that this replica receives.</summary>
+    /// <summary>Abandons the snapshot that this replica is receiving.</summary>
     public void AbandonSnapshot() => _snapshots.AbandonReceiver();
 
     /// <inheritdoc cref="ProposalQueue.FailAll"/>
@@ -193,7 +193,7 @@ internal sealed partial class Replica
     /// <summary>False while a restore fills the shard, or while it keeps the rows of a split's new shard.</summary>
     public bool OwnsAllRows => !_restore.IsUnderWay && !Splits.IsOpen;
 
-    /// <summary>The size of its files and memtables, without the dead parts of value files.</summary>
+    /// <summary>Measures the files and memtables, without the dead parts of value files.</summary>
     public long MeasureSize() => LastSize = _engine.DiskBytes - _engine.DeadValueBytes + _engine.UnflushedBytes;
 
     /// <summary>
@@ -210,7 +210,7 @@ internal sealed partial class Replica
     /// <inheritdoc cref="IStateMachine.ChangesAccess"/>
     public bool ChangesAccess(ReadOnlySpan<byte> command) => _machine.ChangesAccess(command);
 
-    /// <summary>True for a plain write, which a backup's gate pauses. Renewals go on.</summary>
+    /// <summary>True for a plain write, which a backup pauses. Lease renewals are not paused.</summary>
     public bool IsPausable(ReadOnlySpan<byte> command) =>
         !HostCommand.Is(command) && _machine.Transactions?.UrgencyOf(command) is null
         && _machine.UrgencyOf(command) != CommandUrgency.MovesDeadline;
@@ -231,7 +231,7 @@ internal sealed partial class Replica
         if (!isSame) { _loop.MapPublished(new(Shard, keyspaces, table, Members.Placements, _engine.Applied.Index)); }
     }
 
-    /// <summary>Begins an entry with commands.</summary>
+    /// <summary>Prepares to apply the commands of an entry.</summary>
     public void BeginEntry(Term term, HybridTime stamp, int level)
     {
         _applied.BeginRecord(stamp);
@@ -240,7 +240,7 @@ internal sealed partial class Replica
         if (_isEpochDue) { BeginEpoch(EntryMilliseconds); }
     }
 
-    // What all members could do once is not forgotten by whoever leads next, though a member may be away and cannot be asked.
+    // Stores the level, so that a later leader knows it even if a member is down and cannot be polled.
     private void NoteLevel(int level)
     {
         if (level <= _level) { return; }
@@ -262,7 +262,7 @@ internal sealed partial class Replica
         _replies.FailUnpublished();
     }
 
-    /// <summary>Applies a command, unless it is for the state machine. Returns true if it has.</summary>
+    /// <summary>Applies a command that is not for the state machine. Returns false for any other.</summary>
     public bool TryApplyOwn(LogIndex index, ReadOnlySpan<byte> command, int level, ByteWriter reply)
     {
         if (HostCommand.Is(command)) { ApplyHostCommand(index, command, level, reply); }
@@ -317,7 +317,7 @@ internal sealed partial class Replica
         string others = string.Join(',', after.All.Except(after.Voters));
         _loop.Report(Shard, "membership-changed", $"index={entry.Index} voters={voters} others={others}");
 
-        // A forced change may take a replica back whose removal is in the log.
+        // A later forced change may restore a replica whose removal is in the log.
         _isRemoved |= before.Contains(Id) && !after.Contains(Id) &&
             !_raft.UnappliedChanges().Any(later => later.Result.Contains(Id));
     }
@@ -331,7 +331,7 @@ internal sealed partial class Replica
         ReadEpoch();
     }
 
-    // The Raft core took the snapshot: its engine replaces ours, its log starts behind it.
+    // Installs the snapshot that Raft accepted (Raft paper, section 7): its engine replaces ours, and the log restarts.
     private void UseSnapshot(SnapshotMeta snapshot, WalBatch batch)
     {
         AbandonCommand();

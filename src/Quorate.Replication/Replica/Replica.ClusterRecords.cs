@@ -2,25 +2,25 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Whether this group keeps the records of members and keyspaces. Commands about them are taken only there; see ClusterMove.md.</summary>
+/// <summary>Tracks whether this group stores the member and keyspace records. See ClusterMove.md.</summary>
 internal sealed partial class Replica
 {
-    private ClusterRecordsPlace _records = null!; // Read with the store.
+    private ClusterRecordsPlace _records = null!; // Set whenever the store is opened or replaced.
     private bool _isMoveAsked;
 
-    /// <summary>Where they are, as far as this group knows.</summary>
+    /// <summary>Where the records are, as far as this group knows.</summary>
     public ClusterRecordsPlace ClusterRecords => _records;
 
-    /// <summary>True if this is the cluster's own group and it has the records, which include the map.</summary>
+    /// <summary>True if this is the cluster group and it stores the records, which include the map.</summary>
     public bool KeepsMap => Shard == ShardId.Cluster && _records.State == ClusterRecordsState.Kept;
 
-    /// <summary>The frozen records, for the group that takes them over.</summary>
+    /// <summary>The command with which the cluster group takes over the frozen records.</summary>
     public ReadOnlyMemory<byte> Adoption => HostCommand.Adopt(_engine, _cluster!.ClusterRecords.Lower.Span, _cluster.ClusterRecords.Upper.Span);
 
     /// <summary>True while replies must wait until the first shard has followed a change of members.</summary>
     public bool HoldsReplies => _firstShard.AwaitsRemoval || _firstShard.AwaitsPromotion();
 
-    /// <summary>Proposes one step of the move at a time. The caller finds its outcome in the state later.</summary>
+    /// <summary>Proposes a step of a move or split, unless one is in flight. The state shows its outcome.</summary>
     public void AskToMove(ReadOnlyMemory<byte> step)
     {
         if (_isMoveAsked) { return; }
@@ -48,7 +48,7 @@ internal sealed partial class Replica
         _engine.Put(HostRecords.ClusterKey, _scratch.Written);
         if (isAdopted)
         {
-            // In files at once: a node that starts again must know of keyspaces that are deleted before it opens their replicas.
+            // Flush at once: a restarting node must know which keyspaces are deleted before it opens their replicas.
             _machine.Open(_engine);
             FlushAfterSlice();
         }

@@ -6,14 +6,14 @@ namespace Quorate.Replication;
 /// <summary>Begins a new <see cref="HistoryEpoch"/> after a restore or a recovery. See Epochs.md.</summary>
 internal sealed partial class Replica
 {
-    private bool _isEpochDue; // The state is from an offline restore, and no entry has brought a time yet.
+    private bool _isEpochDue; // The state is from an offline restore, and no entry has supplied a time yet.
 
-    /// <summary>The Unix time of the entry whose commands are applied.</summary>
+    /// <summary>The Unix time of the entry that is being applied.</summary>
     public long EntryMilliseconds => Applying.Stamp.UnixMilliseconds;
 
     /// <summary>Stores the next epoch, and opens the machine again so that it reads it.</summary>
     /// <param name="now">The Unix time.</param>
-    /// <param name="after">What the epoch of the restored backup had reached.</param>
+    /// <param name="after">The Unix time that the epoch of the restored backup had reached.</param>
     public void BeginEpoch(long now, long after = 0)
     {
         _machine.Finish(_engine);
@@ -29,8 +29,8 @@ internal sealed partial class Replica
     private void AskForEpoch() => _clock.WantsEntry |= _isEpochDue && _raft.Role == Role.Leader;
 
     /// <summary>
-    /// Makes a forced change begin an epoch. A membership entry has no stamp and no level, so its leader decides both.
-    /// Clients keep no id of the cluster's own group or of a volume.
+    /// Makes a forced change begin an epoch. A membership entry has no timestamp and no level, so its leader decides
+    /// both. The cluster group and volumes need no epoch, because clients hold no ids of them.
     /// </summary>
     public void AddEpochTo(ByteWriter forcedContext)
     {

@@ -1,6 +1,6 @@
 namespace Quorate.Replication;
 
-/// <summary>What a started replica has learnt of its earlier promises, for the log.</summary>
+/// <summary>Controls campaigns after a restart, and logs the result of the recall (see Recall.md).</summary>
 internal sealed partial class Replica
 {
     private bool _hasReportedRecall;
@@ -8,7 +8,7 @@ internal sealed partial class Replica
     /// <summary>True if the recall has ended, and the next visit logs its result.</summary>
     public bool HasRecallToReport => !_hasReportedRecall && _raft.Recalled is not null;
 
-    /// <summary>The member's <see cref="StartWait"/> has ended.</summary>
+    /// <summary>Allows campaigns, because the member's <see cref="StartWait"/> has ended.</summary>
     public void AllowCampaigns()
     {
         if (!_raft.IsHeldBack) { return; }

@@ -4,55 +4,54 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// A replica whose files are damaged is filled anew by its peers. First it goes on with what is sound, its log and its vote, until they
-/// hold all that it holds (RaftCore.Sparing). Then the damaged generation is set aside, and the replica begins anew without log and
-/// state, but with its term, its vote and the place where its log ended, by which it goes on judging candidates. It gets a snapshot like
-/// any that joins. Its part of the node's log stays until that is installed.
+/// Repairs a replica with corrupt files. It keeps its log and vote until its peers hold all its entries. It is then
+/// replaced by a blank replica, which keeps the term, the vote and the last log position for elections, and receives a
+/// snapshot. Its records stay in the node's WAL until that snapshot is installed. See Damage.md.
 /// </summary>
 internal sealed partial class Replica
 {
-    /// <summary>What was found in its files; null if nothing was, or they are not in use any more.</summary>
+    /// <summary>The corruption that was found in the files in use, or null.</summary>
     public CorruptFileException? Damage { get; private set; }
 
-    /// <summary>True if its state is wrong, or cannot be carried on. Nobody reads it, and it applies nothing; log and vote go on.</summary>
+    /// <summary>True if the state is unusable. The replica serves and applies nothing, but still votes.</summary>
     public bool IsHalted { get; private set; }
 
     /// <summary>
-    /// True if its files may be given up. A leader hands over first. One that is halted keeps its log in memory: if that gets too much,
-    /// whoever leads can fill it anew, and it waits no longer.
+    /// True if the replica's files may be discarded. A leader must transfer leadership first. A halted replica keeps
+    /// its log in memory. If that log grows too large, a leader exists that can rebuild it, so it stops waiting.
     /// </summary>
     public bool CanBeReplaced => _raft.Role != Role.Leader && !_quarantine.HasJob
         && (_raft.CanBeSpared || (IsHalted && _raft.LogBytes > Config.MaxWaitingBytes));
 
-    /// <summary>True if it is damaged, and <see cref="CanBeReplaced"/>.</summary>
+    /// <summary>True if the replica is damaged and <see cref="CanBeReplaced"/>.</summary>
     public bool IsDueForReplacement => !IsTombstoned && Damage is not null && CanBeReplaced;
 
-    /// <summary>True while it waits for the control turn that replaces it.</summary>
+    /// <summary>True while the replica waits for the control turn that replaces it.</summary>
     public bool AwaitsReplacement { get; set; }
 
-    /// <summary>True while it has no state to be read: what was there is damaged, and the snapshot is not here yet.</summary>
+    /// <summary>True from the quarantine of its corrupt files until a snapshot is installed.</summary>
     public bool IsBlank { get; private set; }
 
-    /// <summary>False while it is filled anew, and may yet be behind what it had known.</summary>
+    /// <summary>False during a repair, when the replica may be behind its earlier state.</summary>
     public bool IsMended => _quarantine.Mark is null;
 
-    /// <summary>The last number of a generation that is in use, or about to be.</summary>
+    /// <summary>The highest generation number that is in use or reserved for a snapshot.</summary>
     public int LastGeneration => _snapshots.LastGeneration;
 
-    /// <summary>What it stands by whatever happens to its files.</summary>
+    /// <summary>The term and the vote, which survive the loss of the engine's files.</summary>
     public HardState KeptState => new(_raft.Term, _raft.Vote, LogIndex.Zero);
 
-    /// <summary>The same, of its log.</summary>
+    /// <summary>The log position that a replacement of this replica must require of candidates.</summary>
     public LogPosition Promises => _raft.Promises;
 
-    /// <summary>True if it has a sound state, and its log holds all that it had promised.</summary>
+    /// <summary>True if the state is intact, and the log has reached all that the replica acknowledged.</summary>
     public bool IsRefilled => !IsBlank && Damage is null && _raft.HoldsWhatItPromised;
 
     /// <summary>True if the file belongs to the state that is in use.</summary>
     public bool Uses(string path) =>
         path.StartsWith(ReplicaStore.Generation(Directory, _generation) + "/", StringComparison.Ordinal);
 
-    /// <summary>Its files are damaged; see <see cref="ShardLoop.FoundDamage"/>.</summary>
+    /// <summary>Records that the files are corrupt; see <see cref="ShardLoop.FoundDamage"/>.</summary>
     public void NoteDamage(CorruptFileException damage, bool canGoOn)
     {
         if (Damage is null) { _raft.AskToBeSpared(_loop.NextStream()); }
@@ -67,7 +66,7 @@ internal sealed partial class Replica
     /// <inheritdoc cref="ReplicaReports.NoteLastingDamage"/>
     public void NoteLastingDamage() => _reports.NoteLastingDamage();
 
-    /// <summary>Takes the place of a replica in the same run of the node: what that one asked is not mistaken for ours.</summary>
+    /// <summary>Continues the counters of a damaged replica, so that late replies to it are not misread.</summary>
     public void Replace(Replica damaged)
     {
         _proposals.ContinueAfter(damaged._proposals.Numbers);
@@ -76,17 +75,17 @@ internal sealed partial class Replica
         (ScrubbedBytes, ScrubDamage) = (damaged.ScrubbedBytes, damaged.ScrubDamage);
     }
 
-    /// <summary>What another replica of the shard must not use again, if one comes to this node in the same run.</summary>
+    /// <summary>The numbers that a later replica of this shard must not reuse in this run of the node.</summary>
     public UsedNumbers Used => new(_proposals.Numbers, _reads.LastContext, LastGeneration, _engine.Applied.Index);
 
-    /// <summary>Goes on with the numbers of the replica that was here before. Nothing waits here yet.</summary>
+    /// <summary>Continues the numbers of the previous replica. No request may be pending yet.</summary>
     public void ContinueAfter(in UsedNumbers used)
     {
         _proposals.ContinueAfter(used.Requests!);
         _reads.ContinueAfter(used.Context);
     }
 
-    // The files that hold it are not in use any more.
+    // A snapshot has replaced the corrupt files.
     private void ForgetDamage() => (Damage, IsHalted, _reports.HasLastingDamage) = (null, false, false);
 
     private void TickRepair()
@@ -97,10 +96,11 @@ internal sealed partial class Replica
 }
 
 /// <summary>
-/// Numbers that replicas of a shard have used in this run of the node: commands that were sent are recognized by them, questions answered, and late jobs find their files.
+/// The numbers that a shard's replicas have used in this run of the node. They identify forwarded commands, ReadIndex
+/// replies and the files of late jobs, so a later replica must not reuse them.
 /// </summary>
-/// <param name="Requests">Numbered commands.</param>
-/// <param name="Context">The last question for an index.</param>
-/// <param name="Generation">The last of its directories.</param>
-/// <param name="Applied">What the last of them had applied.</param>
+/// <param name="Requests">The source of the sequence numbers of commands.</param>
+/// <param name="Context">The context of the last ReadIndex request.</param>
+/// <param name="Generation">The highest generation number.</param>
+/// <param name="Applied">The applied index of the last replica.</param>
 internal readonly record struct UsedNumbers(PendingRequests? Requests, ulong Context, int Generation, LogIndex Applied);

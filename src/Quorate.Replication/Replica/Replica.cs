@@ -7,9 +7,9 @@ using Quorate.Storage.Wal;
 namespace Quorate.Replication;
 
 /// <summary>
-/// One shard's copy on this node: its Raft core, its state machine on its engine, and the requests that wait for it.
-/// Requests, members, sleep, splits, the clock, snapshots and checks have classes of their own; DESIGN.md lists them.
-/// This file: opening, ticks, and what is done with each <see cref="Ready"/>.
+/// One replica of a shard: its Raft core, its state machine and storage engine, and its pending requests. This file
+/// opens the replica, ticks it, and handles each <see cref="Ready"/>. DESIGN.md lists the classes that own requests,
+/// members, sleep, splits, the clock, snapshots and consistency checks.
 /// </summary>
 internal sealed partial class Replica
 {
@@ -20,9 +20,9 @@ internal sealed partial class Replica
     private readonly ShardLoop _loop;
     private readonly EngineKeys _keys;
     private readonly IStateMachine _machine;
-    private readonly IClusterMachine? _cluster; // The same, if it is one.
+    private readonly IClusterMachine? _cluster; // The same object as _machine, if it implements this interface.
     private readonly Queue<LogEntry> _committed = [];
-    private readonly List<LogEntry> _foreseen = []; // On their way to the log.
+    private readonly List<LogEntry> _foreseen = []; // Appended entries whose data is yet to be prefetched.
     private readonly ByteWriter _scratch = new();
     private readonly RaftCore _raft;
     private readonly LogRetention _log;
@@ -51,17 +51,17 @@ internal sealed partial class Replica
     private LogPosition? _resetLogAt;
     private LogIndex _flushAskedFor;
     private bool _isDiscarded;
-    private bool _isHeartbeatDue; // Its next heartbeats are urgent.
+    private bool _isHeartbeatDue; // The next heartbeats are periodic ones, and go in urgent frames.
     private long _forgottenBefore;
 
-    /// <summary>Opens its files, and touches nothing of the node: on any thread. <see cref="AfterOpen"/> is the rest.</summary>
-    /// <param name="loop">Its loop.</param>
-    /// <param name="descriptor">What the shard was created as.</param>
-    /// <param name="self">Its id.</param>
-    /// <param name="recovered">What the node's log holds of it.</param>
-    /// <param name="life">A number that no other life of it has; 0: it is new, and has promised nothing.</param>
-    /// <param name="random">For election timeouts.</param>
-    /// <param name="used">By replicas of the shard that were here before in this run.</param>
+    /// <summary>Opens the replica's files. Any thread. The loop calls <see cref="AfterOpen"/> next.</summary>
+    /// <param name="loop">The loop that will own the replica.</param>
+    /// <param name="descriptor">The shard's configuration at its creation.</param>
+    /// <param name="self">The replica's id.</param>
+    /// <param name="recovered">The replica's records in the node's WAL.</param>
+    /// <param name="life">A unique incarnation id; 0 for a new replica, which has no earlier promises.</param>
+    /// <param name="random">Randomizes election timeouts.</param>
+    /// <param name="used">The numbers that earlier replicas of the shard have used in this run.</param>
     public Replica(
         ShardLoop loop, ShardDescriptor descriptor, ReplicaId self, RecoveredShard? recovered, ulong life, Prng random,
         UsedNumbers used = default)
@@ -117,7 +117,7 @@ internal sealed partial class Replica
         }
         catch
         {
-            _engine.Dispose(); // Damaged files are set aside next, and Windows gives no directory another name while one below it is open.
+            _engine.Dispose(); // Corrupt files are quarantined next, and Windows cannot rename open files.
             throw;
         }
 
@@ -154,25 +154,25 @@ internal sealed partial class Replica
 
     public ReplicaId Id { get; }
 
-    /// <summary>The loop that owns it. Only that loop and control turns may use it.</summary>
+    /// <summary>The loop that owns the replica. Only that loop and control turns may use it.</summary>
     public ShardLoop Loop => _loop;
 
     /// <inheritdoc cref="ShardLoop.IsSystemShard"/>
     public bool IsSystem { get; }
 
-    /// <summary>The lane that takes its log records.</summary>
+    /// <summary>The lane for the replica's WAL records.</summary>
     public LogLane Log { get; }
 
-    /// <summary>Directory of the shard; the engine is in a generation below it.</summary>
+    /// <summary>The shard's directory. The engine's files are in a generation below it.</summary>
     public string Directory { get; }
 
-    /// <summary>True once the replica was removed from its group, or its shard deleted: it takes no part any more, under this id.</summary>
+    /// <summary>True once the replica was removed or its shard deleted. This id never takes part again.</summary>
     public bool IsTombstoned { get; private set; }
 
-    /// <summary>True if it is in the list of replicas that the next flush looks at.</summary>
+    /// <summary>True while the replica is in the list that the loop's next flush visits.</summary>
     public bool IsDirty { get; set; }
 
-    /// <summary>True if it is among those whose status is to be told.</summary>
+    /// <summary>True while the replica is in the loop's list of changed statuses.</summary>
     public bool IsNoted { get; set; }
 
     public NodeConfig Config => _loop.Config;
@@ -181,7 +181,7 @@ internal sealed partial class Replica
 
     public long Now => _loop.Now;
 
-    /// <summary>The clock of the deadlines of requests. It stands still while a long command is applied.</summary>
+    /// <summary>The clock for request deadlines. It stops while a long command is applied.</summary>
     public long RequestTick => _loop.Now - _steps.BusyTicks;
 
     public StorageEngine Engine => _engine;
@@ -214,37 +214,35 @@ internal sealed partial class Replica
     /// <summary>The number of the directory that holds the engine's files.</summary>
     public int Generation => _generation;
 
-    /// <summary>Bytes that scrubs of its engines have read, and those of replicas in whose place it is.</summary>
+    /// <summary>The bytes that scrubs have read, including those of the replicas that this one replaced.</summary>
     public long ScrubbedBytes { get; private set; }
 
-    /// <summary>Files that they found damaged or unreadable.</summary>
+    /// <summary>The number of corrupt or unreadable files that those scrubs found.</summary>
     public long ScrubDamage { get; private set; }
 
     public Role Role => _raft.Role;
 
-    /// <summary>The term that it is in.</summary>
     public Term Term => _raft.Term;
 
-    /// <summary>The highest feature level of an entry that it has applied: a build that does not know it cannot follow any more.</summary>
+    /// <summary>The highest feature level of an applied entry. A build without that level must stop.</summary>
     public int AppliedLevel => _level;
 
-    /// <summary>Whom it takes for the leader, or none.</summary>
+    /// <summary>The known leader, or none.</summary>
     public ReplicaId Leader => _raft.Leader;
 
-    /// <summary>As of the last applied entry.</summary>
+    /// <summary>The membership as of the last applied entry.</summary>
     public Membership Membership => _raft.Membership;
 
-    /// <summary>True if its vote counts.</summary>
     public bool IsVoter => _raft.Membership.IsVoter(Id);
 
     public LogIndex Applied => _engine.Applied.Index;
 
     public HybridTime LastStamp => _clock.LastStamp;
 
-    /// <summary>Bytes of its log in memory.</summary>
+    /// <summary>The size of the in-memory log.</summary>
     public long LogBytes => _raft.LogBytes;
 
-    /// <summary>True while <see cref="WriteMemory"/> counts it.</summary>
+    /// <summary>True while <see cref="WriteMemory"/> tracks this replica.</summary>
     public bool HoldsWriteMemory { get; set; }
 
     /// <inheritdoc cref="WriteMemory.PressureOn"/>
@@ -256,10 +254,10 @@ internal sealed partial class Replica
     /// <inheritdoc cref="LogRetention.IsBacklogged"/>
     public bool IsLogBacklogged => _log.IsBacklogged(_engine.Flushed.Index);
 
-    /// <summary>True if this replica leads and somebody else could.</summary>
+    /// <summary>True if this replica is the leader, and another voter could take over.</summary>
     public bool HoldsLeadership => !IsTombstoned && _raft.Role == Role.Leader && _raft.Membership.Voters.Length > 1;
 
-    /// <summary>True if it leads, and no change of its members is under way.</summary>
+    /// <summary>True if this replica is the leader, and no membership change is in progress.</summary>
     public bool CanChangeMembers => _raft.CanChangeMembership;
 
     /// <summary>True for a new replica that has not received the state yet, or one whose state was damaged.</summary>
@@ -268,13 +266,13 @@ internal sealed partial class Replica
     /// <inheritdoc cref="ReplicaSleep.IsAsleep"/>
     public bool IsAsleep => Sleep.IsAsleep;
 
-    /// <summary>True if one of its parts needs every tick, and a visit after it.</summary>
+    /// <summary>True if a part of the replica needs every tick, and a visit after it.</summary>
     public bool HasWork => !(
         _admission.IsIdle && _proposals.IsIdle && _queue.IsIdle && _reads.IsIdle && _snapshots.IsIdle &&
         _committed.Count == 0 && HandOvers.IsIdle && !_replies.HasHeld && !_clock.WantsEntry &&
         !_throttle.IsSlowed && _check.IsIdle && Damage is null && IsMended && !_jobs.IsPostponed);
 
-    /// <summary>True if it needs no ticks at all, so that it may sleep.</summary>
+    /// <summary>True if the replica needs no ticks, so that it may sleep.</summary>
     public bool IsIdle => !HasWork && _machine.NextDeadline is null && !_check.IsDue;
 
     /// <summary>True if a leader should begin a comparison of the replicas or a cleanup.</summary>
@@ -283,7 +281,7 @@ internal sealed partial class Replica
     /// <summary>The shard's clock as this replica estimates it, including the time that a leader has slept.</summary>
     public long ClockNow => _clock.Estimate + Sleep.UncountedMilliseconds;
 
-    /// <summary>True if it has entries or memtables in memory, and is in service.</summary>
+    /// <summary>True if the replica is in service, and has entries or memtables in memory.</summary>
     public bool HasMemoryToRelease => !_isDiscarded && !IsTombstoned && _engine.UnflushedBytes + LogBytes > 0;
 
     /// <summary>False while a snapshot transfer needs the entries that a flush would release.</summary>
@@ -321,11 +319,11 @@ internal sealed partial class Replica
     /// <inheritdoc cref="CommandAdmission.Propose"/>
     public void Propose(ProposeRequest request) => _admission.Propose(request);
 
-    /// <summary>Takes commands that another member forwards to this one as the leader.</summary>
+    /// <summary>Receives commands that another member has forwarded to this one as the leader.</summary>
     public void Forwarded(NodeId origin, List<QueuedCommand> commands) =>
         _admission.Forwarded(origin, commands, isOfOtherTerm: false);
 
-    /// <summary>Takes forwarded commands, of which some are ordered.</summary>
+    /// <summary>Receives forwarded commands, some of which are ordered.</summary>
     public void Forwarded(NodeId origin, ForwardHeader header, List<QueuedCommand> commands) =>
         _admission.Forwarded(origin, header, commands);
 
@@ -442,7 +440,7 @@ internal sealed partial class Replica
         MarkDirty();
     }
 
-    /// <summary>Puts what the Raft core wants done into the loop's batch, frames and queues.</summary>
+    /// <summary>Moves Raft's output into the loop's WAL batch, outgoing frames and apply queue.</summary>
     public void CollectReady()
     {
         if (IsTombstoned) { return; }
@@ -482,7 +480,7 @@ internal sealed partial class Replica
         if (_isRemoved && _committed.Count == 0 && !_replies.HasHeld) { Retire(); }
     }
 
-    // The commands go to the leader, which may be this replica. Without a leader they wait.
+    // Passes commands to the leader, which may be this replica. Without a leader they wait.
     private void FeedCommands()
     {
         _admission.ReleaseHeld();
@@ -503,7 +501,7 @@ internal sealed partial class Replica
         _queue.SendRefusals();
     }
 
-    /// <summary>A batch with this token's writes is durable: what it promised may be said.</summary>
+    /// <summary>The writes with this token are durable, so the messages that depend on them are sent.</summary>
     public void Persisted(ulong token, ImmutableArray<RaftMessage> messages)
     {
         if (IsTombstoned) { return; }
@@ -528,7 +526,7 @@ internal sealed partial class Replica
         MarkDirty();
     }
 
-    /// <summary>It is the one of its new group that campaigns first.</summary>
+    /// <summary>Makes this replica campaign before the other voters of a new group.</summary>
     public void GoFirst() => _raft.CampaignSoon();
 
     /// <inheritdoc cref="RaftCore.Campaign"/>
@@ -538,8 +536,8 @@ internal sealed partial class Replica
         MarkDirty();
     }
 
-    /// <summary>Hands leadership to the voter that holds most of the log, if possible to one that answers.</summary>
-    /// <param name="among">Whom it may be; everybody if null.</param>
+    /// <summary>Transfers leadership to the most up-to-date voter, preferring reachable ones.</summary>
+    /// <param name="among">Selects the eligible voters; null for all.</param>
     public void TransferToBest(Func<ReplicaId, bool>? among = null)
     {
         if (!HoldsLeadership) { return; }
@@ -563,7 +561,7 @@ internal sealed partial class Replica
     /// <inheritdoc cref="ReplicaReports.Detail"/>
     public ShardDetail Detail(int entries, PeerHearing hearing) => _reports.Detail(entries, hearing);
 
-    /// <summary>The hash of its state. The part of an entry that is not published yet does not count.</summary>
+    /// <summary>Hashes the state, without the unpublished part of an entry.</summary>
     public (LogIndex Applied, ulong Hash) Hash()
     {
         using IReadView? view = IsUnfinished ? _engine.OpenReadView() : null;
@@ -573,8 +571,8 @@ internal sealed partial class Replica
     /// <summary>False if a snapshot has replaced the engine, or the replica was discarded.</summary>
     public bool Uses(StorageEngine engine) => engine == _engine && !_isDiscarded;
 
-    /// <summary>A part of a scrub has ended.</summary>
-    /// <returns>True if what it says is about files that are in use.</returns>
+    /// <summary>Records the result of one scrub job.</summary>
+    /// <returns>True if the scrubbed files are still in use.</returns>
     public bool Scrubbed(StorageEngine engine, long bytes, bool isGood)
     {
         ScrubbedBytes += bytes;
@@ -585,8 +583,8 @@ internal sealed partial class Replica
     }
 
     /// <summary>
-    /// The shard was deleted. Whoever waits is told; nothing more is said or written for it. Jobs that are out end as those of an
-    /// engine that a snapshot has replaced.
+    /// Closes a replica that leaves this node. Its requests are completed, and it sends and writes nothing more.
+    /// Running jobs finish like those of an engine that a snapshot has replaced.
     /// </summary>
     public void Discard()
     {
@@ -604,8 +602,8 @@ internal sealed partial class Replica
         _engine.Dispose();
     }
 
-    // Removed from the group, and everything it still had to say is said: the id stays burnt on this node. The log forgets all else
-    // of a tombstone, so its files must hold the removal first: whoever asks for our vote is told that it is committed.
+    // The replica was removed, and has sent its last messages. It leaves a tombstone, after which the WAL drops its
+    // other records. The removal must be flushed first, because a tombstone tells candidates that it is committed.
     private void Retire()
     {
         IsTombstoned = true;
@@ -615,7 +613,7 @@ internal sealed partial class Replica
         Entomb();
     }
 
-    // Completes all that waits. If the shard lives on, other members take its commands over.
+    // Completes all pending requests. If the shard still exists, other members take over its commands.
     private void EndWork()
     {
         AbandonCommand();
@@ -636,7 +634,7 @@ internal sealed partial class Replica
         else { RequestFlush(); }
     }
 
-    // In a part of a dump, a filter would take the records whose owners are yet to come for garbage.
+    // During a restore, a compaction filter would drop the records whose owners have not been restored yet.
     private ICompactionFilter? CreateFilter(IStoreReader store) =>
         RestoreState.Read(store) is { IsFilling: true } ? null : _machine.CreateCompactionFilter(store);
 
@@ -648,7 +646,7 @@ internal sealed partial class Replica
         return state;
     }
 
-    // A new leader appends before it has applied its log, so it must know the stamps and levels of all entries in it.
+    // A new leader appends before it has applied its log, so it must know the timestamps and levels of all entries.
     private void NoteAppended(in LogEntry entry)
     {
         if (entry.Kind != EntryKind.Command) { return; }
@@ -657,7 +655,7 @@ internal sealed partial class Replica
         _logLevel = Math.Max(_logLevel, FeatureLevel.FloorOf(header.Level));
     }
 
-    /// <summary>Publishes what opening has read, and restarts the log if a snapshot is ahead of it.</summary>
+    /// <summary>Publishes the opened state, and resets the log if a snapshot is ahead of it.</summary>
     public void AfterOpen()
     {
         RaiseLevel();
@@ -677,8 +675,8 @@ internal sealed partial class Replica
         PeerFrame.AddRaft(_loop.FrameTo(node, IsSystem || IsUrgent(message)), message);
     }
 
-    // Heartbeats and votes never wait behind entries. The extra heartbeats of reads do, because the leader repeats a
-    // probe for each reply, and would fill the link with copies of a probe that is still queued.
+    // Heartbeats and votes never wait behind entries. The extra heartbeats of ReadIndex do, because the leader repeats
+    // a probe for each reply, and would fill the link with copies of a probe that is still queued.
     private bool IsUrgent(RaftMessage message) => message is Heartbeat heartbeat
         ? _isHeartbeatDue || heartbeat.ReadRound is 0 or Heartbeat.GoodNight
         : message is HeartbeatReply or RequestVote or RequestVoteReply;
@@ -713,7 +711,7 @@ internal sealed partial class Replica
         _machine.Rest();
     }
 
-    /// <summary>Starts the work on its files that goes on while it sleeps.</summary>
+    /// <summary>Starts the engine's background work, which continues while the replica sleeps.</summary>
     public void MaintainFiles()
     {
         if (_upkeep.Tick()) { _jobs.Start(); }
@@ -725,10 +723,10 @@ internal sealed partial class Replica
         }
     }
 
-    /// <summary>Counts only what the machine forgets from now on towards the next <see cref="Reclaim"/>.</summary>
+    /// <summary>Restarts the count of obsolete records that triggers the next <see cref="Reclaim"/>.</summary>
     public void ResetForgotten() => _forgottenBefore = _machine.Forgotten;
 
-    /// <summary>Starts to give back the space of all that the machine has forgotten.</summary>
+    /// <summary>Starts compactions that reclaim the space of all obsolete records.</summary>
     public void Reclaim(ValueErasure erasure = ValueErasure.None)
     {
         ResetForgotten();
@@ -737,14 +735,14 @@ internal sealed partial class Replica
         MarkDirty();
     }
 
-    // Rewriting all files for an eighth of their records costs eight records for each that goes: the most that this adds to the disk's work.
+    // Rewriting all files once an eighth of the records is obsolete costs at most eight writes per dropped record.
     private void ReclaimIfWorthIt()
     {
         long forgotten = _machine.Forgotten - _forgottenBefore;
         if (forgotten > 0 && forgotten * ReclaimAtPart >= _engine.Records) { Reclaim(); }
     }
 
-    /// <summary>The files hold more entries, so the log may drop them.</summary>
+    /// <summary>Releases the log entries that a finished flush has made redundant.</summary>
     public void Flushed()
     {
         if (IsTombstoned)

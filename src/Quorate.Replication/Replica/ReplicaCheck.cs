@@ -4,17 +4,17 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Compares the replicas of a shard. A command begins the check. Each replica hashes its state as of that entry, in
-/// slices by jobs, and reports the hash by another command, so all replicas gather the same reports. A replica that
-/// differs from a majority sets itself aside.
+/// Compares the states of a shard's replicas. A command begins the check. Each replica hashes its state as of that
+/// entry in background jobs, and reports the hash with another command, so all replicas collect the same reports. A
+/// replica that differs from a majority quarantines itself. See Damage.md.
 /// </summary>
 internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachine machine)
 {
-    private StateCheck? _check; // The last one by the host's commands.
+    private StateCheck? _check; // The last check that a host command began.
     private Hashing? _hashing;
     private (LogIndex At, StateReport Report)? _report;
     private StateCheck? _judged;
-    private StateCheck? _reported; // As far as the log of this node tells of it.
+    private StateCheck? _reported; // The state of the check as this node last logged it.
     private bool _wantsFirstCheck;
     private bool _isCheckAsked;
     private bool _isReportSent;
@@ -24,19 +24,19 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
     /// <summary>What the checks have found so far.</summary>
     public CheckCounts Counts { get; private set; }
 
-    /// <summary>True if no check is under way.</summary>
+    /// <summary>True if no check is in progress.</summary>
     public bool IsIdle => _hashing is null && _report is null && !_isCheckAsked && !_wantsFirstCheck;
 
     /// <summary>
-    /// True if this replica leads and is to ask for a check. Every replica counts from the last check that it has
-    /// applied, so a change of leader changes nothing.
+    /// True if this replica is the leader and should propose a check. Every replica counts from the last check that it
+    /// has applied, so a change of leader does not affect the schedule.
     /// </summary>
     public bool IsDue => replica.Role == Role.Leader && _hashing is null && _report is null && IsIntervalOver;
 
     private bool IsIntervalOver => HasPassed(loop.Config.CheckTicks) ||
         (HasPassed(loop.Config.ForgottenCheckTicks) && machine.Forgotten > _forgottenAtCheck);
 
-    // Members that are older than the host's commands leave theirs to the machine.
+    // Releases without host commands run their checks in the state machine. The newer check counts.
     private StateCheck? LastCheck => machine.OldChecks?.Last is { } old && !(_check?.At >= old.At) ? old : _check;
 
     private bool HostChecks => loop.Level >= FeatureLevel.HostChecks && !replica.Buggify("first-level");
@@ -57,15 +57,15 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
         if (check.EndsInDoubt) { machine.MarkDiverged(replica.Engine); }
     }
 
-    /// <summary>Goes on where the replica that it takes the place of has stopped.</summary>
+    /// <summary>Takes over the counters of the damaged replica that this one replaces.</summary>
     public void ContinueAfter(ReplicaCheck damaged)
     {
         _reported = damaged._reported;
         Counts = damaged.Counts with { Repairs = damaged.Counts.Repairs + 1 };
     }
 
-    /// <summary>Looks at what the last comparison has come to.</summary>
-    /// <returns>What is wrong with this replica, if it differs from a majority; else null.</returns>
+    /// <summary>Evaluates the result of the last check.</summary>
+    /// <returns>The corruption of this replica if it differs from a majority; otherwise null.</returns>
     public CorruptFileException? Judge()
     {
         StateCheck? check = LastCheck;
@@ -81,8 +81,8 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
         _reported = check;
         foreach (StateReport report in check.Wrong)
         {
-            // Another member of those that agree must be left to fill this one.
-            // Files that came in a snapshot since are others.
+            // The report must be about the current files, which a snapshot may have replaced since. One of the agreeing
+            // replicas must also still be a member, so that it can rebuild this one.
             bool isOurs = report.Replica == replica.Id && report.Generation == replica.Generation;
             if (isOurs &&
                 check.Reports.Any(other => other.Hash == check.Agreed && replica.Membership.Contains(other.Replica)))
@@ -132,7 +132,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
     private static string Names(StateCheck check, ulong hash) =>
         string.Join(',', check.Reports.Where(report => report.Hash == hash).Select(report => report.Replica));
 
-    /// <summary>Takes up the last check when the replica opens.</summary>
+    /// <summary>Loads the last check when the replica opens.</summary>
     public void Open(bool isRepaired)
     {
         Load();
@@ -156,11 +156,11 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
         _forgottenAtCheck = machine.Forgotten;
         _wantsFirstCheck = false;
         (StateCheck check, IStateHasher hasher) = (LastCheck!, machine.NewHasher());
-        if (check.Format != hasher.Format) { return; } // Another version hashes in another way: nothing to compare.
+        if (check.Format != hasher.Format) { return; } // Another release began the check with another hash algorithm.
         _hashing = new(check.At, hasher, replica.Engine.OpenReadView());
     }
 
-    /// <summary>Hashes the next slice, sends the report, and asks for a check that is due.</summary>
+    /// <summary>Hashes the next slice, sends the report, and proposes a check that is due.</summary>
     public void Tick()
     {
         if (replica.IsBlank || replica.IsHalted) { return; }
@@ -218,7 +218,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
         if (IsIntervalOver) { _checkTick = loop.Age; }
     }
 
-    // Until it is in the log, or another comparison was begun.
+    // Repeats the report until it has been applied, or another check has begun.
     private void SendReport()
     {
         if (_report is not { } report || _isReportSent || loop.View.IsStopping) { return; }
@@ -235,7 +235,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
         replica.Propose(new HostRequest(_ => _isReportSent = false) { Shard = replica.Shard, Command = command });
     }
 
-    /// <summary>Stops hashing. A step that is running ends by itself, and releases the view then.</summary>
+    /// <summary>Stops hashing. A running job finishes first, and the view is released then.</summary>
     public void EndHash(bool withReport = true)
     {
         if (_hashing is { IsOut: false } hashing) { hashing.Close(); }
@@ -253,7 +253,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
 
         public ulong Value => hasher.Value;
 
-        // On the thread of a job. Nobody else touches it meanwhile.
+        // Runs on a job thread, which has exclusive use of this object meanwhile.
         public void Step(long bytes) => IsDone = hasher.Step(view, bytes);
 
         public void Close() => view.Dispose();

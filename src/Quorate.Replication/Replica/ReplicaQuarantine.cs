@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Keeps the damaged files of a replica out of use while its peers refill it, and deletes them afterwards.
-/// See Damage.md.
+/// Keeps the corrupt files of a replica out of use while its peers rebuild it, and deletes them afterwards. See
+/// Damage.md.
 /// </summary>
 internal sealed class ReplicaQuarantine(ShardLoop loop, Replica replica)
 {
@@ -12,7 +12,7 @@ internal sealed class ReplicaQuarantine(ShardLoop loop, Replica replica)
     private bool _isDeleting;
     private long _retryTick;
 
-    /// <summary>The mark in the replica's directory; null if no repair is in progress.</summary>
+    /// <summary>The repair marker in the replica's directory; null if no repair is in progress.</summary>
     public RepairMark? Mark { get; private set; }
 
     /// <summary>

@@ -3,7 +3,7 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Spares a replica that is awake but has no work most of the cost of ticks and heartbeats. Raft and the shard's clock
+/// Reduces the cost of ticks and heartbeats for a replica that is awake but has no work. Raft and the shard's clock
 /// still get every tick. See Sleep.md.
 /// </summary>
 internal sealed class ReplicaQuiet(
@@ -19,18 +19,18 @@ internal sealed class ReplicaQuiet(
     /// <summary>Gives the next tick to all parts. It does not wake the replica.</summary>
     public void End() => IsOn = false;
 
-    /// <summary>All parts have had a tick, and none has work.</summary>
+    /// <summary>Makes the replica quiet after a tick without work, unless periodic work is due soon.</summary>
     public void BeginUnlessDue()
     {
         int interval = loop.Config.Raft.HeartbeatTicks;
         IsOn = !cleanup.IsDueWithin(interval) && !upkeep.IsDueWithin(interval) && !replica.Gate.AwaitsChunks;
 
-        // Jobs and readers change these without a visit.
+        // Jobs and readers change the size and the status without a visit.
         replica.MeasureSize();
         loop.NoteStatus(replica);
     }
 
-    /// <summary>Asks for a visit if a tick or a heartbeat has left something to do.</summary>
+    /// <summary>Requests a visit if a tick or a heartbeat has produced work.</summary>
     public void VisitIfNeeded()
     {
         if (HasNews) { replica.MarkDirty(); }

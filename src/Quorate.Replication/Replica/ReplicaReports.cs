@@ -13,7 +13,7 @@ internal sealed class ReplicaReports(
     private long _leaderChanges;
     private StatusKey _statusKey;
 
-    /// <summary>The status that was made last; null before the first.</summary>
+    /// <summary>The most recently built status; null before the first.</summary>
     public ShardStatus? LastStatus { get; private set; }
 
     /// <summary>True if the role or the log has changed since it was last reported.</summary>
@@ -37,7 +37,7 @@ internal sealed class ReplicaReports(
     }
 
     /// <summary>
-    /// The replica's state. It is the same object until something changes, because a node asks often.
+    /// Returns the replica's status. The node polls often, so the object is cached until something changes.
     /// </summary>
     public ShardStatus Status(int places, IEnumerable<ReplicaId> standbys)
     {
@@ -57,7 +57,7 @@ internal sealed class ReplicaReports(
         raft.Role != Role.Leader ? [] : [.. raft.Status.Followers.Select(follower => DetailOf(follower, hearing))],
         [.. raft.Tail(entries).Select(static entry => new EntryDetail(entry.Index, entry.Term, entry.Payload.Length))]);
 
-    /// <summary>Reports how far the log has come, if that has changed.</summary>
+    /// <summary>Reports the last, durable and commit indexes to the host, if they have changed.</summary>
     public void ReportProgress()
     {
         if (_progress == (raft.LastIndex, raft.DurableIndex, raft.Commit)) { return; }
@@ -119,7 +119,7 @@ internal sealed class ReplicaReports(
         };
     }
 
-    // All that a status depends on. The log's last entry does not change without its bytes.
+    // All values that a status depends on. The log's size stands in for its last index, which cannot change without it.
     private readonly record struct StatusKey(
         Role Role, Term Term, ReplicaId Vote, ReplicaId Leader, LogIndex Commit, long LogBytes, LogIndex Applied,
         Membership Membership, long DiskBytes, long HeldBytes, long LeaderChanges, int Places, int Pressure,

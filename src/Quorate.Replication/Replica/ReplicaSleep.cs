@@ -19,8 +19,8 @@ internal sealed class ReplicaSleep(
     // When the replica fell asleep, or last checked whether it must wake. A member that returns later wakes a leader.
     private long _checkedTick;
 
-    // The age from which there may be more to release than what readers have loaded. Invariant: it is long.MaxValue
-    // only if this sleep has found everything flushed and has dropped the log.
+    // The age at which the replica next tries to release memory. Invariant: it is long.MaxValue only if everything is
+    // flushed and the log was dropped during this sleep.
     private long _nextRestAge;
 
     /// <summary>True while the replica gets no ticks.</summary>
@@ -40,8 +40,8 @@ internal sealed class ReplicaSleep(
         IsAsleep && clock.OfLeader is not null ? (loop.Now - _sinceTick) * loop.Config.TickMilliseconds : 0;
 
     /// <summary>
-    /// The nodes that get signs of life from this one while the group sleeps or has no leader. A learner sends them
-    /// only to its leader, so their number grows with the size of the group and not with its square.
+    /// The nodes that get keepalives from this one while the group sleeps or has no leader. A learner sends them only
+    /// to its leader, so their number grows linearly with the size of the group.
     /// </summary>
     public ImmutableArray<NodeId> Companions
     {

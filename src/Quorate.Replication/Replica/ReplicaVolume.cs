@@ -2,22 +2,22 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>What a replica of a volume has beyond any other replica. See Volumes.md.</summary>
+/// <summary>The additional state of a replica whose shard is a volume. See Volumes.md.</summary>
 internal sealed class ReplicaVolume(ShardLoop loop, Replica replica, IVolumeMachine machine)
 {
-    /// <summary>Its id and the directory of its files.</summary>
+    /// <summary>The replica's id and the directory of its files.</summary>
     public VolumeReplica Identity { get; } = new(replica.Id, ChunkDirectory.Of(replica.Shard));
 
-    /// <summary>The size by the published state; null while the replica has no state. Any thread.</summary>
+    /// <summary>The size in the published state; null while the replica has no state. Any thread.</summary>
     public VolumeSize? Size { get; private set; }
 
-    /// <summary>The size of its files once it has all of them.</summary>
+    /// <summary>The size of the replica's files once it has fetched all of them.</summary>
     public long FileBytes { get; private set; }
 
-    /// <summary>True if the ledger counts on none of this replica's files.</summary>
+    /// <summary>True if the ledger depends on none of this replica's files.</summary>
     public bool IsSpare => machine.CanSpare(replica.Id, replica.Membership.Voters, static _ => true);
 
-    /// <summary>Creates the directory of its files durably, unless it exists.</summary>
+    /// <summary>Durably creates the directory for the files, unless it exists.</summary>
     public void CreateDirectory()
     {
         if (loop.Files.Exists(Identity.Directory)) { return; }
@@ -25,7 +25,7 @@ internal sealed class ReplicaVolume(ShardLoop loop, Replica replica, IVolumeMach
         loop.Files.SyncDirectory(replica.Directory);
     }
 
-    /// <summary>Readers now see all that was applied.</summary>
+    /// <summary>Updates the sizes after the applied state was published.</summary>
     public void Published()
     {
         Size = replica.KnowsNoMembers ? null : new(machine.ContentBytes, machine.ChunkCount);
@@ -46,8 +46,9 @@ internal sealed class ReplicaVolume(ShardLoop loop, Replica replica, IVolumeMach
     }
 
     /// <summary>
-    /// True if the map should learn the members while a learner still hands over its files. The planner leaves a shard
-    /// alone during a move, but the volume lacks another voter, and the move may not end without it.
+    /// True if the leader should report the members to the map although a learner is still handing over its files. The
+    /// planner skips a shard during a move, but this volume lacks another voter, and the move may not finish without
+    /// it.
     /// </summary>
     public bool NeedsPlanner(ShardPlacements known, Func<NodeId, bool> isAlive) =>
         !replica.Members.Placements.SequenceEqual(known.Members)

@@ -8,7 +8,7 @@ namespace Quorate.Replication;
 internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachine machine, ReplicaClock clock)
 {
     private RestoreState? _state;
-    private bool _mayLag = true; // False once it is known that the replica waits for no restore.
+    private bool _mayLag = true; // False once the replica is known not to be waiting for a restore.
 
     /// <summary>True if the machine must get no command.</summary>
     public bool RefusesCommands { get; private set; }
@@ -48,7 +48,7 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
     public void OpenMachine() =>
         machine.Open(_state is { IsFilling: true } && !Rules.StaysOpen ? EmptyStore.Instance : Store);
 
-    /// <summary>Readers now see all that was applied.</summary>
+    /// <summary>Notes that the applied state was published, so that a finished restore is visible.</summary>
     public void Published()
     {
         if (_state is { IsFilling: false }) { _mayLag = false; }
@@ -88,7 +88,7 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
                 _ => RestoreReply.Invalid,
             };
         }
-        catch (Exception defect) when (MalformedRecord.MayCause(defect)) // Every replica meets it here.
+        catch (Exception defect) when (MalformedRecord.MayCause(defect)) // Every replica fails at this same entry.
         {
             Save(state with { Stage = RestoreStage.Failed });
             OpenMachine();
@@ -202,7 +202,7 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
             ReadOnlySpan<byte> value = reader.Bytes();
             if (reader.Failed || key is [] or [0, ..]) { throw new InvalidDataException("A key is the host's."); }
 
-            // Flushes and merges ask the same, and there a failure would stop the node.
+            // Flushes and compactions make the same call, and a failure there would stop the node.
             int prefix = machine.FilterPrefixLength(key);
             if (prefix < 1 || prefix > key.Length) { throw new InvalidDataException("A key is malformed."); }
             rules.Add(key, value, Store);

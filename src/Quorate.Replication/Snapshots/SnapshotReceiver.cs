@@ -4,8 +4,8 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Receives the files of a snapshot into a directory of its own, verifies every block, and only then gives the directory the
-/// name under which it is used. A crash at any point leaves the old state or the whole new one.
+/// Receives a snapshot's files into a temporary directory, verifies every block, and then renames the directory to its
+/// final name. A crash at any point leaves either the old state or the complete new one.
 /// </summary>
 internal sealed class SnapshotReceiver
 {
@@ -41,22 +41,22 @@ internal sealed class SnapshotReceiver
     public SnapshotOffer Offer { get; }
 
     /// <summary>
-    /// Number of the verified snapshot's directory, once it is whole. No other snapshot of this run gets it: deleting an
-    /// unwanted one may take longer than receiving the next.
+    /// The generation number of the snapshot's final directory. No other snapshot of this run gets the same number,
+    /// because deleting an unwanted snapshot may take longer than receiving the next.
     /// </summary>
     public int Generation { get; }
 
-    /// <summary>True from the moment its final name may exist on disk.</summary>
+    /// <summary>True once verification has begun, from when the final directory may exist on disk.</summary>
     public bool IsFinishing { get; private set; }
 
-    /// <summary>The offer came again: the answer was lost.</summary>
+    /// <summary>Acknowledges a repeated offer, whose earlier reply was lost.</summary>
     public void OfferedAgain() => Acknowledge();
 
     public void Received(in SnapshotChunk chunk)
     {
         if (IsFinishing || _isAbandoned) { return; }
 
-        // Out of order, or more than was agreed to be in flight: the answer tells where to go on.
+        // The chunk is out of order or exceeds the window. The reply tells the sender where to resume.
         if (chunk.Bytes.IsEmpty || chunk.Offset != _enqueued || chunk.Bytes.Length > _total - _enqueued || _enqueued - _written > _windowBytes)
         {
             Probes.PieceUnexpected.Hit();
@@ -69,7 +69,7 @@ internal sealed class SnapshotReceiver
         WorkNext();
     }
 
-    /// <summary>Another snapshot, or leader, has replaced this one.</summary>
+    /// <summary>Stops the transfer, and deletes its files once no job uses them.</summary>
     public void Abandon()
     {
         _isAbandoned = true;

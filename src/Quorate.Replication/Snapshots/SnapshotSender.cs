@@ -4,8 +4,9 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Streams the files of a checkpoint to one follower: a window of pieces in flight, repeated from the last acknowledged
-/// byte when no progress is heard, given up after a long silence. The files stay as they are, whatever is compacted meanwhile.
+/// Streams the files of a checkpoint to one follower, with a sliding window of chunks (Raft paper, section 7). After a
+/// timeout it resumes from the last acknowledged byte, and after a long silence it gives up. The checkpoint pins the
+/// files, so compactions do not affect them.
 /// </summary>
 internal sealed class SnapshotSender
 {
@@ -52,18 +53,19 @@ internal sealed class SnapshotSender
 
     public LogPosition Position => _offer.Position;
 
-    /// <summary>How far it is.</summary>
+    /// <summary>The progress of the transfer.</summary>
     public SentCopy Progress => new(_offer.Shard, _node, _acknowledged, _total, (_replica.Now - _beganTick) * _replica.Config.TickMilliseconds);
 
-    /// <summary>The receiver says how far it is.</summary>
-    /// <returns>Null while it goes on, else whether it succeeded.</returns>
+    /// <summary>Handles a progress report of the receiver.</summary>
+    /// <returns>Null while the transfer continues; otherwise whether it succeeded.</returns>
     public bool? Progressed(in SnapshotProgress progress)
     {
         _heardTick = _replica.Now;
         if (progress.State != SnapshotState.Receiving) { return progress.State == SnapshotState.Installed; }
         if (!_accepted)
         {
-            // The answer to an offer. If it was repeated, the receiver may have restarted since, and begun anew.
+            // This is the reply to an offer. The receiver may have restarted since an earlier one, so its offset may be
+            // lower.
             _accepted = true;
             _acknowledged = Math.Clamp(progress.Offset, 0, _total);
             _next = _acknowledged;
@@ -75,8 +77,8 @@ internal sealed class SnapshotSender
         return null;
     }
 
-    /// <summary>Repeats what may be lost.</summary>
-    /// <returns>False if the follower has been silent for too long, or there is something that cannot be sent.</returns>
+    /// <summary>Repeats the offer after a timeout, and resumes a rate-limited transfer.</summary>
+    /// <returns>False if the follower has been silent for too long, or a file is unreadable.</returns>
     public bool Tick()
     {
         if (IsUnreadable) { return false; }
@@ -85,8 +87,8 @@ internal sealed class SnapshotSender
         if (now - _heardTick > 30L * _replica.Config.Raft.ElectionTicks) { return false; }
         if (now - Math.Max(_heardTick, _sentTick) < _replica.Config.Raft.ElectionTicks) { return true; }
 
-        // Silence since the last send: the offer, a piece or the answer was lost, or the receiver restarted and has forgotten all.
-        // The answer to the offer tells where to go on.
+        // The offer, a chunk or a reply was lost, or the receiver has restarted and lost the transfer. The reply to a
+        // new offer says where to resume.
         _accepted = false;
         SendOffer();
         return true;
@@ -110,9 +112,9 @@ internal sealed class SnapshotSender
         int chunkBytes = _replica.Config.SnapshotChunkBytes;
         if (IsOver || IsUnreadable || !_accepted || _isReading || _next >= _total || _next - _acknowledged >= (long)WindowChunks * chunkBytes) { return; }
         _isHeldBack = !_transfers.MaySend(chunkBytes);
-        if (_isHeldBack) { return; } // Until the next tick.
+        if (_isHeldBack) { return; } // The next tick tries again.
 
-        // One piece lies in one file, so that reading and writing are one call each.
+        // A chunk never spans two files, so that it takes one read and one write.
         long offset = _next;
         long inFile = offset;
         int index = 0;

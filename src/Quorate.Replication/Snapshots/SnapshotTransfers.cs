@@ -5,8 +5,9 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The snapshots that a replica sends and receives. A leader streams its flushed files to followers whose next entries
-/// are gone. A follower offers the complete files to its Raft core; the replica installs them if the core wants them.
+/// The snapshots that a replica sends and receives (Raft paper, section 7). A leader streams its flushed files to each
+/// follower whose next entry has been compacted away. The follower passes the complete snapshot to its Raft core, and
+/// installs it if the core accepts it.
 /// </summary>
 internal sealed class SnapshotTransfers(
     ShardLoop loop, Replica replica, RaftCore raft, int machineId, EngineKeys keys)
@@ -21,39 +22,41 @@ internal sealed class SnapshotTransfers(
     private LogIndex _catchUpFrom;
     private long _catchUpUntil;
 
-    /// <summary>The last number of a generation that is in use, or about to be.</summary>
+    /// <summary>The highest generation number that is in use or reserved for a snapshot.</summary>
     public int LastGeneration { get; private set; } = replica.Generation;
 
-    /// <summary>True if no snapshot is under way, and no log is kept for a follower.</summary>
+    /// <summary>True if no transfer is in progress, and no entries are retained for a follower.</summary>
     public bool IsIdle => _senders.Count == 0 && _catchUpUntil == 0 && _receiver is null && _received is null;
 
     /// <summary>
-    /// See <see cref="ShardLoop.MaySend"/>. No piece is delayed when the log behind the snapshot can hardly be kept any
-    /// longer, because the transfer would have to start again.
+    /// See <see cref="ShardLoop.MaySend"/>. The rate limit is ignored once the entries after the snapshot approach
+    /// their memory limit, because dropping them would restart the transfer.
     /// </summary>
     public bool MaySend(int bytes) =>
         (replica.LogBytes > loop.Config.ShardCatchUpLogBytes / 2 && loop.LogBytes > loop.Config.CatchUpLogBytes / 2)
         || loop.MaySend(replica.Shard, bytes);
 
-    /// <summary>Copies that it sends to members that have none.</summary>
+    /// <summary>The snapshots that are being sent to new replicas.</summary>
     public IEnumerable<SentCopy> Sent =>
         _senders.Where(sender => IsNew(sender.To)).Select(static sender => sender.Progress);
 
-    /// <summary>A piece of a snapshot went out.</summary>
+    /// <summary>Counts a sent chunk towards the moved bytes, if it is for a new replica.</summary>
     public void CountSent(ReplicaId to, int bytes)
     {
         if (IsNew(to)) { loop.MovedBytes += bytes; }
     }
 
-    // Who has a vote had a copy, and has fallen behind.
+    // A voter that needs a snapshot is not new: it had the state, and has fallen behind.
     private bool IsNew(ReplicaId member) => replica.Shard != ShardId.Cluster && raft.Membership.IsLearner(member);
 
-    /// <summary>Starts the snapshots that Raft wants, or ends all if the replica cannot send any more.</summary>
+    /// <summary>
+    /// Starts the snapshots that Raft requests, or stops all of them if the replica can no longer send.
+    /// </summary>
     public void Start()
     {
         if (raft.Role != Role.Leader || replica.IsHalted)
         {
-            // The next tick forgets what was kept for them.
+            // The next tick drops the entries that were retained for these transfers.
             if (_senders.Count > 0) { _catchUpUntil = Math.Max(_catchUpUntil, loop.Now); }
             CloseSenders();
             return;
@@ -64,7 +67,7 @@ internal sealed class SnapshotTransfers(
             NodeId place = replica.PlaceOf(to);
             if (place == NodeId.None || _senders.Exists(sender => sender.To == to)) { continue; }
 
-            // Without entries it would tell the follower nothing, not even who the members are.
+            // A snapshot at index 0 would give the follower nothing, not even the membership.
             if (replica.Engine.Flushed.Index == LogIndex.Zero)
             {
                 replica.RequestFlush();
@@ -84,8 +87,9 @@ internal sealed class SnapshotTransfers(
     }
 
     /// <summary>
-    /// The last entry that the log may forget. The entries behind a snapshot are kept for the follower that gets it, or
-    /// has just got it; otherwise it would need the next snapshot at once. There is a limit, as the log is in memory.
+    /// The last entry that the log may drop. The entries after a snapshot are retained for the follower that is
+    /// receiving it or has just installed it, which would otherwise need another snapshot at once. This retention is
+    /// bounded, because the log is in memory.
     /// </summary>
     public LogIndex LastToForget
     {
@@ -100,7 +104,7 @@ internal sealed class SnapshotTransfers(
     }
 
     /// <summary>Stops keeping entries for followers, once they have had the time to catch up.</summary>
-    /// <returns>True if the log may forget more now.</returns>
+    /// <returns>True if the log may drop more entries now.</returns>
     public bool TryEndCatchUp()
     {
         if (_catchUpUntil == 0 || loop.Now < _catchUpUntil || _senders.Count > 0 || replica.IsHalted) { return false; }
@@ -108,7 +112,7 @@ internal sealed class SnapshotTransfers(
         return true;
     }
 
-    /// <summary>Repeats what may be lost, and gives up the snapshots that cannot be sent or are obsolete.</summary>
+    /// <summary>Ticks the senders, and abandons the transfers that have failed or are obsolete.</summary>
     public void Tick()
     {
         // A later leader has sent entries instead, so no other offer will replace this one.
@@ -121,19 +125,21 @@ internal sealed class SnapshotTransfers(
         for (int i = _senders.Count - 1; i >= 0; i--)
         {
             if (_senders[i].Tick()) { continue; }
-            if (_senders[i].IsUnreadable) { loop.Scrubber.ScrubNow(replica.Shard); } // Finds what is damaged.
+
+            // The scrub locates the corruption.
+            if (_senders[i].IsUnreadable) { loop.Scrubber.ScrubNow(replica.Shard); }
             EndSender(_senders[i], succeeded: false);
         }
     }
 
-    /// <summary>A follower says how far it is with a snapshot from here.</summary>
+    /// <summary>Handles a follower's progress report for a snapshot from this replica.</summary>
     public void Progressed(in SnapshotProgress progress)
     {
         ulong stream = progress.Stream;
         if (_senders.Find(sender => sender.Stream == stream) is { } sender &&
             sender.Progressed(progress) is { } succeeded)
         {
-            // What it refuses may have been damaged here, where nobody has read it.
+            // The follower may have rejected data that is corrupt on this node, and that no reader has noticed.
             if (!succeeded) { loop.Scrubber.ScrubNow(replica.Shard); }
             EndSender(sender, succeeded);
         }
@@ -165,7 +171,7 @@ internal sealed class SnapshotTransfers(
         replica.MarkDirty();
     }
 
-    /// <summary>A leader offers a snapshot.</summary>
+    /// <summary>Handles a leader's offer of a snapshot.</summary>
     public void Offered(NodeId from, SnapshotOffer offer)
     {
         if (replica.IsTombstoned || offer.To != replica.Id || offer.Term < raft.Term) { return; }
@@ -177,7 +183,8 @@ internal sealed class SnapshotTransfers(
                 return;
             }
 
-            if (receiver.IsFinishing) { return; } // It is whole; the newcomer is offered again if it is still needed.
+            // That snapshot is complete. The leader repeats the new offer if necessary.
+            if (receiver.IsFinishing) { return; }
             Probes.SnapshotReplaced.Hit();
             AbandonReceiver();
         }
@@ -185,16 +192,16 @@ internal sealed class SnapshotTransfers(
         if (replica.Gate.LacksSpace || !HasRoomFor(offer)) { return; }
         if (!replica.Gate.AdmitsSnapshot(offer.Position.Index)) { return; }
 
-        // A directory of its own: an offer that was given up may come again, while the files of the first time
-        // are still being deleted.
+        // Each attempt gets its own directory, because an abandoned offer may be repeated while its first files are
+        // still being deleted.
         int generation = ++LastGeneration;
         _receiver = new(replica, this, offer, from, ReplicaStore.Incoming(replica.Directory, generation), generation);
         _receiverFrom = from;
         replica.Quiet.End();
     }
 
-    // A snapshot that does not fit would fill the disk, fail, and be sent again without end. An offer without an answer
-    // is repeated, and there may be room by then.
+    // A snapshot that does not fit would fill the disk, fail, and be sent again forever. The leader repeats an
+    // unanswered offer, and there may be room by then.
     private bool HasRoomFor(SnapshotOffer offer)
     {
         long bytes = offer.Files.Sum(static file => file.Length);
@@ -218,14 +225,14 @@ internal sealed class SnapshotTransfers(
         return false;
     }
 
-    /// <summary>A piece of a snapshot.</summary>
+    /// <summary>Passes a chunk to the receiver of its stream.</summary>
     public void ChunkReceived(in SnapshotChunk chunk)
     {
         if (replica.Buggify("lose-piece") || replica.Gate.LacksSpace) { return; }
         if (_receiver is { } receiver && receiver.Offer.Stream == chunk.Stream) { receiver.Received(chunk); }
     }
 
-    /// <summary>All files are here, verified, under their final name.</summary>
+    /// <summary>Passes a complete and verified snapshot to Raft, and reports the result to the leader.</summary>
     public void Received(SnapshotReceiver receiver)
     {
         _receiver = null;
@@ -245,7 +252,7 @@ internal sealed class SnapshotTransfers(
             replica.CollectReady();
         }
 
-        // The Raft core did not want it (we have caught up, or a newer leader rules): then it is of no use.
+        // Raft rejected the snapshot, because this replica has caught up or is in a later term.
         if (_received is { } unused)
         {
             Probes.SnapshotUnused.Hit();
@@ -258,7 +265,7 @@ internal sealed class SnapshotTransfers(
             replica.FrameTo(_receiverFrom), new(replica.Shard, offer.Stream, SnapshotState.Installed, 0));
     }
 
-    /// <summary>The disk is full, or what came is damaged: the leader tries again later.</summary>
+    /// <summary>Abandons a snapshot after a disk error or corrupt data. The leader tries again later.</summary>
     public void Failed(SnapshotReceiver receiver, Exception failure)
     {
         loop.Report(replica.Shard, "snapshot-refused", $"reason=\"{failure.Message}\"");
@@ -274,7 +281,7 @@ internal sealed class SnapshotTransfers(
             ? membership
             : throw new CorruptFileException(replica.Directory, 0, "the received snapshot has no membership record");
 
-    /// <summary>Hands over the received files, which Raft has accepted. Snapshots of the old files end.</summary>
+    /// <summary>Returns the received engine, which Raft has accepted, and stops sending the old one's files.</summary>
     public (StorageEngine Engine, int Generation) TakeReceived(LogPosition position)
     {
         Invariant.Holds(

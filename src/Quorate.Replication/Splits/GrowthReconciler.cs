@@ -15,7 +15,7 @@ internal sealed class GrowthReconciler(NodeCore node)
     private ShardMap? _seen;
     private Keyspace[] _growing = [];
 
-    /// <summary>A tick has passed.</summary>
+    /// <summary>Continues the conversions, and advances the growing keyspaces once per heartbeat interval.</summary>
     public void Tick()
     {
         if (node.IsStopping || node.Level < FeatureLevel.FifthRelease) { return; }

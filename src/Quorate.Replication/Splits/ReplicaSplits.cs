@@ -71,11 +71,11 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     /// <summary>True if the replica can supply the child's half, now or once it has reached the split.</summary>
     public bool MayGiveHalfOf(ShardId child) => !replica.KnowsNoMembers && !replica.IsHalted && HasRowsOf(child);
 
-    /// <summary>True if the files have all that a replica of the child begins with.</summary>
+    /// <summary>True if the flushed files have all the data with which a replica of the child starts.</summary>
     public bool HasHalfOf(ShardId child) => OpenSplitInto(child) is { } split && Engine.Flushed.Index >= split.At.Index
         && replica is { IsBlank: false, IsHalted: false, IsTombstoned: false };
 
-    /// <summary>Opens what the child's replica on this node begins with; null if the files do not have it.</summary>
+    /// <summary>Opens the initial state of the child's replica on this node; null if it is not flushed yet.</summary>
     public ShardHalf? OpenHalf(ShardId child) =>
         HasHalfOf(child) ? new(_last!, Engine.OpenCheckpoint(), Engine.OpenReadView(), replica.AppliedLevel) : null;
 

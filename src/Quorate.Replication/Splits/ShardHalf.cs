@@ -4,13 +4,14 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// What a replica of a new group begins with: links to the files of the one that was split, in which nobody writes to the slots that were given away, and a few records. Made on the loop; files
-/// are written by a job. Splits.md.
+/// The initial state of a replica of a split's new shard: hard links to the parent's files, and a few records. The
+/// parent no longer writes to the slots that it gave away. This object is created on the loop, and a job writes the
+/// files. See Splits.md.
 /// </summary>
-/// <param name="split">What was decided.</param>
-/// <param name="files">Of the replica that was split, as of that entry or a later one.</param>
-/// <param name="view">The same state, for the rows that are kept beside the slots.</param>
-/// <param name="level">The highest feature level of an entry that it has applied.</param>
+/// <param name="split">The parent's decision.</param>
+/// <param name="files">The parent's files, as of the split's entry or a later one.</param>
+/// <param name="view">A view of the parent, for the rows outside the slots.</param>
+/// <param name="level">The highest feature level that the parent has applied.</param>
 internal sealed class ShardHalf(ShardSplit split, EngineCheckpoint files, IReadView view, int level) : IDisposable
 {
     private static byte[] KeptEpochKey => [.. HostRecords.SplitKey, .. HistoryEpoch.Key];
@@ -26,17 +27,22 @@ internal sealed class ShardHalf(ShardSplit split, EngineCheckpoint files, IReadV
         store.Put(KeptEpochKey, record);
     }
 
-    /// <summary>Makes an engine of it that stands at the entry of the split, whatever came later. Durable when this returns; it counts only once the shard has a descriptor.</summary>
-    /// <param name="disk">The node's.</param>
-    /// <param name="config">The node's.</param>
-    /// <param name="descriptor">The new shard, with its first voters.</param>
-    /// <exception cref="CorruptFileException">The files of the replica that was split are damaged.</exception>
+    /// <summary>
+    /// Durably creates an engine at the position of the split's entry, even if the parent is further. The engine is
+    /// used only once the shard has a descriptor.
+    /// </summary>
+    /// <param name="disk">The data directory.</param>
+    /// <param name="config">The node's configuration.</param>
+    /// <param name="descriptor">The new shard, with its initial voters.</param>
+    /// <exception cref="CorruptFileException">The parent's files are corrupt.</exception>
     public void Write(IFileSystem disk, NodeConfig config, ShardDescriptor descriptor)
     {
         IStateMachine machine = config.Machines(descriptor.Shard, descriptor.Machine)!;
         var slots = (ISplitMachine)machine;
         string shard = ReplicaStore.DirectoryOf(descriptor.Shard);
-        ReplicaStore.DeleteShard(disk, descriptor.Shard); // Of an attempt that came to nothing. It may have a descriptor: that must not outlive the rest.
+
+        // Removes a failed attempt as a whole, because its descriptor must not outlive its files.
+        ReplicaStore.DeleteShard(disk, descriptor.Shard);
         string directory = ReplicaStore.Generation(shard, 1);
         files.LinkTo(directory, slots.RowsOf(split.Slot).Span, slots.RowsOf(SlotRange.Count).Span, split.At);
         using StorageEngine engine = StorageEngine.Open(disk, directory, config.Engine, DataDirectorySeed.KeysOf(machine));
@@ -60,7 +66,7 @@ internal sealed class ShardHalf(ShardSplit split, EngineCheckpoint files, IReadV
         Invariant.Holds(engine.Flushed == split.At && engine.UnflushedBytes == 0, $"{descriptor.Shard} begins at {engine.Flushed}, split at {split.At}");
     }
 
-    /// <summary>On the loop.</summary>
+    /// <summary>Releases the parent's files. It must be called on the loop.</summary>
     public void Dispose()
     {
         view.Dispose();

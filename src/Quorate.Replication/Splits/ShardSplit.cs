@@ -3,23 +3,24 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// What a group has decided of the last split that was wanted of it; part of its state. Layout: format u8 (1) | state u8 | child varuint | its first slot varuint | entry varuint | its term
-/// varuint | its stamp u64 | the shard's clock varuint.
+/// A shard's decision about its last requested split. It is part of the replicated state.
+/// Layout: format u8 (1) | state u8 | child varuint | first slot varuint | index varuint | term varuint | stamp u64 |
+/// shard clock varuint.
 /// </summary>
-/// <param name="State">What has come of it.</param>
-/// <param name="Child">The new group's shard. Later splits make shards with greater numbers.</param>
-/// <param name="Slot">The first of the slots that are given away.</param>
-/// <param name="At">The entry that did it: the new group's log begins behind it.</param>
-/// <param name="Stamp">Of that entry.</param>
-/// <param name="Clock">The shard's clock as of it. The new group's begins with that, and not with what a node believes.</param>
+/// <param name="State">The outcome.</param>
+/// <param name="Child">The new shard. Later splits have greater shard ids.</param>
+/// <param name="Slot">The first of the slots that move to the new shard.</param>
+/// <param name="At">The position of the split's entry. The new shard's log begins after it.</param>
+/// <param name="Stamp">The timestamp of that entry.</param>
+/// <param name="Clock">The shard's clock at that entry, at which the new shard's clock starts on every node.</param>
 internal sealed record ShardSplit(SplitState State, ShardId Child, int Slot, LogPosition At, HybridTime Stamp, long Clock)
 {
     private const byte Format = 1;
 
-    /// <summary>True while the new group's replicas may still have to be made of this one's files.</summary>
+    /// <summary>True while replicas of the new shard may still have to be created from the parent's files.</summary>
     public bool IsOpen => State == SplitState.Done;
 
-    /// <summary>Reads what the group's store holds; null if none was ever decided.</summary>
+    /// <summary>Reads the decision from the store; null if there has been none.</summary>
     public static ShardSplit? Read(IStoreReader store)
     {
         if (!store.TryGet(HostRecords.SplitKey, out ReadOnlySpan<byte> record)) { return null; }
@@ -31,7 +32,7 @@ internal sealed record ShardSplit(SplitState State, ShardId Child, int Slot, Log
         return split;
     }
 
-    /// <summary>Writes it.</summary>
+    /// <summary>Writes the decision to the store.</summary>
     public void Write(IStoreWriter store)
     {
         var record = new ByteWriter(48);
@@ -47,15 +48,17 @@ internal sealed record ShardSplit(SplitState State, ShardId Child, int Slot, Log
     }
 }
 
-/// <summary>What has come of a split that was wanted.</summary>
+/// <summary>The outcome of a requested split.</summary>
 internal enum SplitState : byte
 {
-    /// <summary>Nothing, and nothing ever will: the members were others than those of the new group, or the state cannot be parted.</summary>
+    /// <summary>
+    /// Rejected permanently: the split was abandoned, the voters differed, or the state is indivisible.
+    /// </summary>
     Refused = 0,
 
-    /// <summary>The slots are given away, and what belongs to them is kept for the new group's members.</summary>
+    /// <summary>The slots have moved, and the parent keeps their rows for the new shard's members.</summary>
     Done = 1,
 
-    /// <summary>All of these have it, and it is forgotten here.</summary>
+    /// <summary>All voters of the new shard have the rows, and the parent has deleted them.</summary>
     Trimmed = 2,
 }

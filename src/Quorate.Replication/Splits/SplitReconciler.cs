@@ -6,17 +6,18 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Brings splits to their end that the <see cref="ShardMap"/> speaks of: whoever leads the group that is to be split, or the new one, compares and does what is next. All that could be chosen
-/// was fixed when the split began, and a group does each step once; so an old map does no harm.
+/// Drives the splits in the <see cref="ShardMap"/> to completion. The leader of the parent or of the new shard derives
+/// the next step from the map. All choices were fixed when the split began, and a shard applies each step once, so a
+/// stale map is harmless.
 /// </summary>
 internal sealed class SplitReconciler(NodeCore node)
 {
     private ShardMap? _seen;
-    private ImmutableArray<GroupSplit> _splits = []; // Those under way: mostly none.
-    private int _waited; // Heartbeats in which a new group was here without a leader.
+    private ImmutableArray<GroupSplit> _splits = []; // The splits in progress, usually none.
+    private int _waited; // The heartbeat intervals for which a local new shard has had no leader.
     private bool _isTelling;
 
-    /// <summary>A tick has passed.</summary>
+    /// <summary>Advances the splits once per heartbeat interval.</summary>
     public void Tick()
     {
         if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping) { return; }
@@ -55,7 +56,8 @@ internal sealed class SplitReconciler(NodeCore node)
 
     private void Advance()
     {
-        // Clients wait for the new group, and its other members may have had no replica yet when one campaigned. Ever more time between two attempts: links may be slow.
+        // Clients wait for the new shard, and a campaign fails if the other members have no replica yet. The retries
+        // back off exponentially, because the links may be slow.
         bool isDue = BitOperations.IsPow2(_waited + 1);
         bool isWaiting = false;
         foreach (GroupSplit split in _splits)
@@ -79,7 +81,7 @@ internal sealed class SplitReconciler(NodeCore node)
         _waited = isWaiting ? _waited + 1 : 0;
     }
 
-    // Until the map says so.
+    // Reports a stage to the map. The caller repeats that until the map shows the stage.
     private void Tell(GroupSplit split, SplitStage stage)
     {
         if (_isTelling || node.Find(node.Map.Keeper) is not { } keeper) { return; }

@@ -8,7 +8,7 @@ namespace Quorate.Replication;
 /// <param name="Chunks">What <see cref="IChunkIndexMachine.WriteChunks"/> wrote for its commands.</param>
 public sealed record HeldEntry(LogIndex Index, ReadOnlyMemory<byte> Chunks);
 
-/// <summary>What a <see cref="ChunkGate"/> holds back at one moment.</summary>
+/// <summary>A snapshot of the entries that a <see cref="ChunkGate"/> holds back.</summary>
 /// <param name="Entries">The entries that wait for chunks, in their order.</param>
 /// <param name="Newest">The last committed entry that the replica has.</param>
 public sealed record HeldLog(ImmutableList<HeldEntry> Entries, LogIndex Newest);
@@ -32,13 +32,13 @@ public sealed class ChunkGate
     /// <summary>The position of the snapshot that waits; zero if there is none.</summary>
     public LogIndex OfferedSnapshot { get; internal set; }
 
-    /// <summary>The door lets the entries up to here pass. The replica applies all of them or none.</summary>
+    /// <summary>The index up to which the door has released entries. The replica applies all of them or none.</summary>
     public LogIndex Released { get; set; }
 
-    /// <summary>The door lets snapshots up to this position pass.</summary>
+    /// <summary>The index up to which the door has released snapshots.</summary>
     public LogIndex ReleasedSnapshot { get; set; }
 
-    /// <summary>The door has let entries pass whose chunks are gone. The index may name those up to here.</summary>
+    /// <summary>The index up to which the door has released entries whose chunks are gone.</summary>
     public LogIndex IncompleteUntil { get; set; }
 
     /// <summary>True if an entry or a snapshot waits for the door.</summary>
@@ -47,7 +47,7 @@ public sealed class ChunkGate
     /// <summary>The last entry before those that wait; null if none waits.</summary>
     internal LogIndex? Limit => Held.Entries is [var first, ..] ? first.Index.Previous : null;
 
-    /// <summary>Takes the next committed entry.</summary>
+    /// <summary>Adds the next committed entry.</summary>
     internal void Add(in LogEntry entry)
     {
         var chunks = new ByteWriter();

@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Asks whether the replicas of a shard show a fact.</summary>
+/// <summary>Asks whether the replicas of a shard have applied a given step or entry.</summary>
 internal readonly record struct FactQuestion(ShardId Shard, ShardFact Fact)
 {
     private static readonly LogIndex Unreachable = new(ulong.MaxValue);
@@ -80,7 +80,7 @@ internal sealed class RegionQuestions(NodeCore node)
         }
     }
 
-    /// <summary>A replica has applied more.</summary>
+    /// <summary>Answers the waiting questions again, because a replica has applied more entries.</summary>
     public void Answer()
     {
         foreach (((NodeId from, FactQuestion question), Received received) in _received)

@@ -14,14 +14,16 @@ namespace Quorate.Replication;
 internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft, Queue<LogEntry> committed)
     : IOtherShards
 {
-    // For so many election timeouts, the map waits for the new shard of a split.
+    // The number of election timeouts for which the map waits for the new shard of a split.
     private const int SplitTimeouts = 10;
 
-    // So many entries share a round trip to the other members.
+    // The number of entries that share a round trip to the other members.
     private const int AskedEntries = 64;
 
     private readonly RemoteFacts _remote = new(loop, replica);
-    private (LogIndex Last, LogIndex Skipped) _gated; // The last entries that have passed the gate, and skipped it.
+
+    // The last entry that passed the gate, and the last that skipped it.
+    private (LogIndex Last, LogIndex Skipped) _gated;
     private LogIndex _newest; // The last entry that was enqueued.
     private LogIndex _saved = raft.Commit; // The commit index on the disk.
     private LogIndex _admitted; // Entries up to here pass.
@@ -31,7 +33,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     private (LogIndex Through, long Since) _offered; // Snapshots up to this entry existed before that time.
     private bool _isSaving;
 
-    /// <summary>True if it holds entries back.</summary>
+    /// <summary>True if the gate holds entries back.</summary>
     public bool IsOn => loop.View.Standby is StandbyState.CatchingUp or StandbyState.Consistent && !replica.IsVoter;
 
     /// <summary>True if the replica has a state that others can rely on. Any thread.</summary>
@@ -92,7 +94,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         return new(state.Term, state.Vote, LogIndex.Min(state.Commit, released));
     }
 
-    /// <summary>Takes a committed entry.</summary>
+    /// <summary>Queues a committed entry.</summary>
     public void Enqueue(in LogEntry entry)
     {
         if (committed.Count == 0) { (_queuedBytes, _admittedBytes) = (0, 0); }
@@ -164,7 +166,9 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         replica.MarkDirty();
     }
 
-    /// <summary>Tries again. A forced change ends the wait, because the awaited entries may be lost.</summary>
+    /// <summary>
+    /// Retries the next entry. A forced change ends the wait, because the awaited entries may be lost.
+    /// </summary>
     public void Tick()
     {
         Chunks?.Advance(replica.Applied);
@@ -227,7 +231,8 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
 
         if (loop.Peek(shard) is not { IsBlank: false } other) { return false; }
 
-        // It has caught up since the wait began, so the step was lost in a recovery or an operator has overruled it.
+        // If the other replica has caught up since the wait began, a recovery has lost the step, or an operator has
+        // overruled it.
         bool isWaiting = committed.Peek().Index <= _wait.Through;
         return (isWaiting && other.LastServedRound?.AskedAt > _wait.Since + Timeout) || other.Gate.Has(fact, out _);
     }

@@ -3,7 +3,7 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>How far a standby replica has come. The numbers are sent.</summary>
+/// <summary>The progress of a standby replica. The numbers are sent between members.</summary>
 internal enum CopyStage : byte
 {
     /// <summary>It has had no data for some time, so nothing relies on it.</summary>

@@ -9,8 +9,8 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class StandbyWatch(NodeCore node)
 {
-    // A replica that applies nothing is asked about so seldom that its shard can fall asleep. That takes one
-    // election timeout. The pause shows as lag, so it is shorter where the timeout is long.
+    // An idle replica is probed so rarely that its shard can fall asleep, which takes one election timeout. The
+    // interval shows as lag, so it spans fewer timeouts if those are long.
     private const int MinIdleTimeouts = 2;
     private const int MaxIdleTimeouts = 5;
     private const long IdleMilliseconds = 5000;
@@ -19,7 +19,9 @@ internal sealed class StandbyWatch(NodeCore node)
     private const long Never = long.MinValue;
 
     private readonly SortedSet<ShardId> _waiting = [];
-    private readonly HashSet<FactQuestion> _confirmed = []; // By other members, for the present verification.
+
+    // Confirmed by other members during the current verification.
+    private readonly HashSet<FactQuestion> _confirmed = [];
     private HashSet<string> _verified = [];
     private HashSet<ShardId> _empty = []; // As of the last report.
     private (ShardMap Map, StandbyLayout Layout)? _layout;
@@ -65,7 +67,7 @@ internal sealed class StandbyWatch(NodeCore node)
     /// <summary>Reads the member's file, before its replicas open.</summary>
     public void Open() => Adopt(StandbyFile.Read(node.Files));
 
-    /// <summary>A tick has passed.</summary>
+    /// <summary>Enrolls or checks the member, twice per election timeout.</summary>
     public void Tick()
     {
         if (node.IsStopping || node.Now % Math.Max(1, node.Config.Raft.ElectionTicks / 2) != 0) { return; }
@@ -77,7 +79,7 @@ internal sealed class StandbyWatch(NodeCore node)
     /// <summary>A replica's gate waits for another shard.</summary>
     public void Await(ShardId shard) => _waiting.Add(shard);
 
-    /// <summary>A replica has applied more.</summary>
+    /// <summary>Retries the waiting gates and questions, because a replica has applied more entries.</summary>
     public void ReopenGates()
     {
         Questions.Answer();
@@ -123,7 +125,7 @@ internal sealed class StandbyWatch(NodeCore node)
     /// <summary>Enough other members have caught up with a shard.</summary>
     public void Confirm(FactQuestion question) => _confirmed.Add(question);
 
-    /// <summary>Moves the time in a replica's survey up to when the replica last lacked nothing.</summary>
+    /// <summary>Advances the timestamp in a replica's survey to the last time at which it was caught up.</summary>
     public ReplicaSurvey WithFreshness(ReplicaSurvey replica)
     {
         if (!_shards.TryGetValue(replica.Shard, out var known) || known.FreshAt == Never) { return replica; }
@@ -133,7 +135,7 @@ internal sealed class StandbyWatch(NodeCore node)
             : replica;
     }
 
-    /// <summary>Drops all entries that are not applied, unless some can still be. It needs a control turn.</summary>
+    /// <summary>Drops all unapplied entries, unless some can still be applied. It needs a control turn.</summary>
     /// <param name="restsAt">The <see cref="RegionSurvey.RestsAt"/> with which the whole region rests, or 0.</param>
     /// <param name="survivors">The members that take over.</param>
     public void Seal(ulong restsAt, IReadOnlyList<NodeId> survivors)
@@ -319,7 +321,7 @@ internal sealed class StandbyWatch(NodeCore node)
         node.Publish(node.View with { Standby = file.State, IsSealing = file.State == StandbyState.Sealed });
     }
 
-    // If the disk refuses, the next look or order tries again.
+    // If the write fails, the next check or order tries again.
     private void Record(StandbyFile file)
     {
         if (file == _file) { return; }

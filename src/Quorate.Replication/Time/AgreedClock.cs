@@ -7,8 +7,8 @@ namespace Quorate.Replication;
 /// this member's own clock shows. See Time.md.
 /// </summary>
 /// <remarks>
-/// A clock is kept as its <em>base</em>: its Unix time less this member's monotonic time, in milliseconds. A base
-/// changes only when its clock jumps or drifts, so an old reading still counts.
+/// Each clock is stored as its <em>base</em>: its Unix time minus this member's monotonic time, in milliseconds. A base
+/// changes only when its clock jumps or drifts, so an old reading stays valid.
 /// </remarks>
 public sealed class AgreedClock
 {
@@ -39,8 +39,8 @@ public sealed class AgreedClock
     public long Offset { get; private set; }
 
     /// <summary>
-    /// The latest Unix time in milliseconds that most voters' clocks have lately shown; 0 if too few have answered. It
-    /// is for decisions that must never be early. Any thread.
+    /// The latest Unix time in milliseconds that a majority of the voters' clocks has recently reached; 0 if too few
+    /// have answered. Use it for decisions that must never be early. Any thread.
     /// </summary>
     public long Reached { get; private set; }
 
@@ -68,7 +68,7 @@ public sealed class AgreedClock
     /// <summary>The agreed Unix time at a monotonic time; null before the first tick. Any thread.</summary>
     public long? At(long steady) => _base is not long.MinValue and var known ? steady + known : null;
 
-    /// <summary>Takes this member's clocks, asks the voters when that is due, and decides the time.</summary>
+    /// <summary>Records this member's clocks, polls the voters if that is due, and computes the agreed time.</summary>
     /// <param name="wall">The wall clock.</param>
     /// <param name="steady">The monotonic clock.</param>
     /// <param name="mayAsk">False while a member of an earlier release would not understand the question.</param>
@@ -91,10 +91,10 @@ public sealed class AgreedClock
         Decide();
     }
 
-    /// <summary>This member's answer to a question.</summary>
+    /// <summary>Returns this member's answer to a poll.</summary>
     internal ClockAnswer? AnswerTo(long asked) => _ticks == 0 ? null : new(asked, _wall, IsConfirmed ? Now : null);
 
-    /// <summary>Takes a voter's answer.</summary>
+    /// <summary>Records a voter's answer.</summary>
     internal void Heard(NodeId from, ClockAnswer answer)
     {
         long roundTrip = _steady - answer.Asked;
@@ -107,7 +107,7 @@ public sealed class AgreedClock
         {
             if (answer.Asked < old.Answer.Asked) { return; }
 
-            // A slow answer must not blur what a quick one has shown, unless the clock has moved since.
+            // A slow answer must not widen the bounds from a fast one, unless the clock has moved since.
             long drift = 1 + ((_steady - old.HeardAt) * DriftPerMille / 1000);
             (long keptLow, long keptHigh) = (Math.Max(low, old.Low - drift), Math.Min(high, old.High + drift));
             if (keptLow <= keptHigh) { (low, high) = (keptLow, keptHigh); }
@@ -170,7 +170,7 @@ public sealed class AgreedClock
         voter == _node.Self ? new Reading(OwnBase, OwnBase, new(0, _wall, null), _steady)
         : _readings.TryGetValue(voter, out Reading reading) ? reading : null;
 
-    // Without a majority that agrees, the last agreed time runs on: this member's, or else that of a voter.
+    // Without a majority that agrees, the last agreed time keeps running: this member's, or else a voter's.
     private long? Undisputed(long low, long high)
     {
         if (IsConfirmed) { return Math.Clamp(_base, low, high); }
@@ -184,7 +184,7 @@ public sealed class AgreedClock
         return null;
     }
 
-    // The earlier time expires nothing early. But it is wrong if it lies before what this member has stored.
+    // The earlier time is safer, because nothing expires early. But it is wrong if it precedes a stored timestamp.
     private long Guess(long earlier, long later)
     {
         long stored = (_lastStamp ??= _node.LastStamp) - _steady - ToleranceMilliseconds;
@@ -200,7 +200,7 @@ public sealed class AgreedClock
     }
 }
 
-/// <summary>What a voter says about the time, in milliseconds.</summary>
+/// <summary>A voter's answer to a poll of the clocks. All times are in milliseconds.</summary>
 /// <param name="Asked">The monotonic time of the member that asked, from its question.</param>
 /// <param name="Wall">The voter's own wall clock.</param>
 /// <param name="Agreed">The agreed time; null if no majority has confirmed it to the voter.</param>
@@ -215,10 +215,12 @@ internal interface IClockSurroundings
     /// <summary>The members whose clocks count.</summary>
     IEnumerable<NodeId> Voters { get; }
 
-    /// <summary>The latest Unix time in milliseconds in the logs that the member cannot extend alone.</summary>
+    /// <summary>
+    /// The latest timestamp, in Unix milliseconds, in the shards that have a voter on another member.
+    /// </summary>
     long LastStamp { get; }
 
-    /// <summary>True if a voter has lately sent anything.</summary>
+    /// <summary>True if the voter has recently sent a frame.</summary>
     bool Hears(NodeId voter);
 
     /// <summary>Sends a voter the question, with this member's monotonic time.</summary>

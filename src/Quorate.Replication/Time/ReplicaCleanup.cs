@@ -6,7 +6,7 @@ namespace Quorate.Replication;
 /// <summary>Proposes and applies the steps of a machine's cleanups, one at a time. See Time.md.</summary>
 internal sealed class ReplicaCleanup(ShardLoop loop, Replica replica, ImmutableArray<Cleanup> cleanups)
 {
-    // The time that a leader has slept is lost with it, unless an entry has carried that time.
+    // The time that a leader has slept is lost when it fails, unless an entry has recorded that time.
     private const long MaxPause = TimeSpan.MillisecondsPerHour;
 
     // When each cleanup last ran, or else when this replica first led, by the shard's clock.
@@ -16,7 +16,7 @@ internal sealed class ReplicaCleanup(ShardLoop loop, Replica replica, ImmutableA
     /// <summary>True if this replica leads, and has a step to propose or to wait for.</summary>
     public bool IsDue => FindDue() is not null;
 
-    /// <summary>True if a step is at most so many ticks away.</summary>
+    /// <summary>True if a step is due within this number of ticks.</summary>
     public bool IsDueWithin(int ticks) => FindDue((long)ticks * loop.Config.TickMilliseconds) is not null;
 
     /// <summary>Proposes the step that is due.</summary>

@@ -4,18 +4,20 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The shard's clock on one replica. Each entry says how long its leader has led since the entry before, and the sum is
-/// the time. Time.md explains why it is never ahead of real time. The leader sends the machine's timers by it.
+/// The shard's clock on one replica. Each entry records how long its leader has led since its previous entry, and the
+/// clock is the sum of these intervals. Time.md explains why it is never ahead of real time. The leader uses it to fire
+/// the state machine's timers.
 /// </summary>
 internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
 {
-    private const long MaxStampLead = 1000; // Milliseconds. Stamps wait out a smaller lead, and so stay in order.
+    // Milliseconds. Timestamps that are less far ahead of the agreed time never go back.
+    private const long MaxStampLead = 1000;
     private const long MinPause = 500; // Milliseconds. A busy loop misses some ticks without a pause.
 
     private long _appliedTick; // When the last entry was applied here.
 
-    // For the term that this replica leads or has led last: the ticks that it has counted, the ticks that its entries
-    // have carried, and the clock at the end of the log that it took over, once it has applied that.
+    // For the last term that this replica has led: the ticks that it has counted, the ticks that its entries have
+    // recorded, and the clock at the end of the inherited log, which is null until that log is applied.
     private Term _ledTerm;
     private long _ledTicks;
     private long _sentTicks;
@@ -32,32 +34,35 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     /// <summary>What the shard's clock shows now, as far as this replica knows.</summary>
     public long Estimate => OfLeader ?? (Applied + ((replica.Now - _appliedTick) * TickMilliseconds));
 
-    /// <summary>The time now; null unless this replica leads and has applied the log that it took over.</summary>
+    /// <summary>The current time; null unless this replica is the leader and has applied the inherited log.</summary>
     public long? OfLeader => replica.Role == Role.Leader && replica.Term == _ledTerm && _ledFrom is { } from
         ? from + (Math.Max(0, _ledTicks) * TickMilliseconds)
         : null;
 
-    /// <summary>The stamp of the last entry that this replica has seen.</summary>
+    /// <summary>The timestamp of the last entry that this replica has appended.</summary>
     public HybridTime LastStamp { get; private set; }
 
-    /// <summary>True if the leader is to append an entry even without a command.</summary>
+    /// <summary>True if the leader should append an entry even without a command.</summary>
     public bool WantsEntry { get; set; }
 
     /// <summary>
-    /// For how many milliseconds the clock may have stood still since the last entry. A new leader knows no limit.
+    /// The milliseconds for which the clock may have stopped since the last entry. For a new leader this is unbounded.
     /// </summary>
     public long Outage => !machine.CountsOutages || replica.Loop.Level < FeatureLevel.FifthRelease ? 0
         : _lastProposal.Term != replica.Term ? (replica.Loop.Host.IsSkipping ? 0 : long.MaxValue)
         : Missed - _lastProposal.Missed is > MinPause and long pause ? pause
         : 0;
 
-    /// <summary>True if a suspension has left no tick due. An entry would then precede the outage's mark.</summary>
+    /// <summary>
+    /// True between a suspension of the machine and the next tick, which detects the outage. No entry may be appended
+    /// meanwhile, because it would lack the outage's mark.
+    /// </summary>
     public bool AwaitsTick => machine.CountsOutages
         && replica.Loop.TurnMilliseconds - replica.Loop.Milliseconds > MinPause + TickMilliseconds;
 
     private int TickMilliseconds => replica.Config.TickMilliseconds;
 
-    // It grows by the monotonic time in which the loop gets no ticks.
+    // Grows by the monotonic time during which the loop gets no ticks.
     private long Missed => replica.Loop.Milliseconds - (replica.Now * TickMilliseconds);
 
     /// <summary>Sets the time as of the last applied entry.</summary>
@@ -74,7 +79,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
         Set(time);
     }
 
-    /// <summary>Takes the stamps of the log in their order. A change of members has none.</summary>
+    /// <summary>Records the timestamps of the log, in order. A membership entry has none.</summary>
     public void NoteStamp(HybridTime stamp)
     {
         if (stamp != default) { LastStamp = stamp; }
@@ -84,13 +89,13 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     public HybridTime NextStamp(long now, bool isConfirmed) =>
         (isConfirmed && LastStamp.UnixMilliseconds - now > MaxStampLead ? default : LastStamp).Advance(now);
 
-    /// <summary>Puts the clock forward; see <see cref="NodeCore.PassTime"/>.</summary>
+    /// <summary>Advances the clock for a test; see <see cref="NodeCore.PassTime"/>.</summary>
     public bool PassTime(long until, long date)
     {
         if (OfLeader is not { } clock) { return false; }
         if (clock < until) { _ledTicks += (until - clock + TickMilliseconds - 1) / TickMilliseconds; }
 
-        // An entry takes both times to the machine, and to the next leader.
+        // Only an entry carries both times to the state machine and to the next leader.
         WantsEntry |= Applied < until || replica.EntryMilliseconds < date;
         return !WantsEntry && replica.Applied >= _timerIndex && !(machine.NextDeadline <= clock - TickMilliseconds);
     }
@@ -113,7 +118,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
         return true;
     }
 
-    /// <summary>The empty entry that begins a term was applied.</summary>
+    /// <summary>Starts the leader's clock once the empty entry that begins its term is applied.</summary>
     public void TermApplied(Term term)
     {
         if (replica.Role == Role.Leader && term == _ledTerm) { _ledFrom = Applied; }
@@ -140,8 +145,9 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     }
 
     /// <summary>
-    /// Counts a tick. While the machine waits for a deadline, the leader sends a timer when that has come, and some
-    /// entry at least once in an election timeout, because time that no entry has carried is lost with the leader.
+    /// Counts a tick. While the state machine has a deadline, the leader appends a timer when the deadline passes. It
+    /// also appends at least one entry per election timeout, because time that no entry has recorded is lost when the
+    /// leader fails.
     /// </summary>
     /// <param name="isStopped">
     /// True while the replica accepts no command that moves a deadline, for lack of room or because its state is
@@ -168,6 +174,6 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
         if (replica.Applied < _timerIndex) { return; }
         _isTimerDue = clock - TickMilliseconds >= deadline;
         WantsEntry = _isTimerDue || _ledTicks - _sentTicks >= replica.Config.Raft.ElectionTicks;
-        WantsEntry |= Outage > 0; // A deadline may have passed in it.
+        WantsEntry |= Outage > 0; // A deadline may have passed during the outage.
     }
 }

@@ -2,10 +2,12 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Reads the shard's clock (<see cref="CommittedCommand.Clock"/>) out of a view: as of the same entry as all else in the view.</summary>
+/// <summary>
+/// Reads the shard's clock (<see cref="CommittedCommand.Clock"/>) from a view, as of the view's applied index.
+/// </summary>
 public static class ShardClock
 {
-    /// <summary>Milliseconds; 0 before the first command.</summary>
+    /// <summary>Returns the clock in milliseconds; 0 before the first command.</summary>
     public static long Read(IStoreReader view)
     {
         ArgumentNullException.ThrowIfNull(view);

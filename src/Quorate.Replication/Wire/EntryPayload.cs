@@ -4,9 +4,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>A command waiting to become part of an entry.</summary>
-/// <param name="Session">The run of the node that took it from its client.</param>
+/// <param name="Session">The run of the node that admitted the command.</param>
 /// <param name="Sequence">Its number within the session.</param>
-/// <param name="FirstIndex">What that node knew to be committed when it took the command: no earlier entry can hold it.</param>
+/// <param name="FirstIndex">That node's commit index at admission. Only a later entry can hold the command.</param>
 /// <param name="Command">The bytes for the state machine.</param>
 internal readonly record struct QueuedCommand(ulong Session, ulong Sequence, LogIndex FirstIndex, ReadOnlyMemory<byte> Command)
 {
@@ -18,15 +18,17 @@ internal readonly record struct QueuedCommand(ulong Session, ulong Sequence, Log
 }
 
 /// <summary>
-/// The payload of an <see cref="EntryKind.Command"/> entry: version u8 (3) | stamp u64 | elapsed varint | due varint | level varint | count
-/// varint | commands. A command: session u64 | sequence varint | first index varint | length varint | bytes. Little-endian.
-/// Version 2 has no level, and is written as long as that is <see cref="FeatureLevel.First"/>: the first release reads nothing else.
-/// Version 4 has an outage varint after the level, and needs <see cref="FeatureLevel.FifthRelease"/>.
+/// Encodes the payload of an <see cref="EntryKind.Command"/> entry, in little-endian order.
+/// Layout: version u8 (3) | stamp u64 | elapsed varint | due varint | level varint | count varint | commands.
+/// A command: session u64 | sequence varint | first index varint | length varint | bytes.
+/// Version 2 has no level. It is written at <see cref="FeatureLevel.First"/>, because the first release reads no other
+/// version. Version 4 has an outage varint after the level, and needs <see cref="FeatureLevel.FifthRelease"/>.
 /// </summary>
 /// <remarks>
-/// Level: what all members can do (<see cref="FeatureLevel"/>). A build that does not know it stops here, before it could apply the entry by other rules.
-/// Elapsed: milliseconds since the leader's entry before, or since it began to lead. Due: if not 0, the machine is to do what was
-/// due at this time of the shard's clock, after the commands.
+/// Level is the <see cref="FeatureLevel"/> that all members support. A build that does not know it stops, instead of
+/// applying the entry by other rules. Elapsed is the time in milliseconds since the leader's previous entry or its
+/// election. If due is not 0, the state machine runs, after the commands, what was due at that time on the shard's
+/// clock.
 /// </remarks>
 internal static class EntryPayload
 {
@@ -34,7 +36,7 @@ internal static class EntryPayload
     private const byte VersionWithoutLevel = 2;
     private const byte VersionWithOutage = 4;
 
-    /// <summary>Bytes that a command adds at most, besides its own.</summary>
+    /// <summary>The maximum size of a command's header.</summary>
     public const int CommandOverhead = 8 + 10 + 10 + 5;
 
     public static void Begin(
@@ -74,7 +76,7 @@ internal static class EntryPayload
 
     private static bool IsKnown(byte version) => version is VersionWithoutLevel or Version or VersionWithOutage;
 
-    /// <summary>Reads a payload that this or another node of the cluster has built; anything else is a bug, or a newer format.</summary>
+    /// <summary>Reads a payload that a leader has built. An unreadable one means a bug or a newer format.</summary>
     public ref struct Reader
     {
         private ByteReader _reader;

@@ -5,12 +5,12 @@ using Quorate.Raft;
 
 namespace Quorate.Replication;
 
-/// <summary>A frame between nodes in words, for traces.</summary>
+/// <summary>Formats a frame between nodes as text, for traces.</summary>
 public static class FrameText
 {
     /// <summary>
-    /// The items of a frame in one line, in order: kind, shard, and the numbers that tell one from another. Never throws; what cannot be
-    /// read is said to be malformed.
+    /// Returns one line with the kind, the shard and the identifying numbers of each item. It never throws, and prints
+    /// "malformed" for what it cannot read.
     /// </summary>
     public static string Of(ReadOnlyMemory<byte> frame)
     {

@@ -9,7 +9,7 @@ namespace Quorate.Replication;
 /// </summary>
 public static class LevelSuffix
 {
-    /// <summary>Ends a message.</summary>
+    /// <summary>Appends the level to a message, if the level needs it.</summary>
     public static void Write(ByteWriter message, int level)
     {
         if (FeatureLevel.FloorOf(level) != FeatureLevel.First) { message.VarUInt((ulong)level); }

@@ -5,7 +5,7 @@ using Quorate.Raft;
 
 namespace Quorate.Replication;
 
-/// <summary>What one item of a frame between nodes is. The numbers are on the wire; they never change.</summary>
+/// <summary>The kind of an item in a frame between nodes. The numbers are on the wire, and must never change.</summary>
 internal enum PeerItem : byte
 {
     /// <summary>A message of a shard's Raft group.</summary>
@@ -14,28 +14,32 @@ internal enum PeerItem : byte
     /// <summary>Commands for the leader of a shard, and a <see cref="LevelSuffix"/>.</summary>
     Forward = 2,
 
-    /// <summary>Commands came to a replica that cannot propose them now: send them again.</summary>
+    /// <summary>
+    /// The receiver of forwarded commands cannot propose them now, so their member must send them again.
+    /// </summary>
     ForwardRefused = 3,
 
-    /// <summary>A snapshot is coming: its files and manifest.</summary>
+    /// <summary>Offers a snapshot, with its list of files and its manifest.</summary>
     SnapshotOffer = 4,
 
-    /// <summary>A piece of a snapshot's file.</summary>
+    /// <summary>A chunk of a snapshot's file.</summary>
     SnapshotChunk = 5,
 
-    /// <summary>How far the receiver of a snapshot has come.</summary>
+    /// <summary>The progress of a snapshot's receiver.</summary>
     SnapshotProgress = 6,
 
-    /// <summary>The sender knows the receiver by another data directory and hears nothing it says.</summary>
+    /// <summary>The sender knows the receiver by another data directory, and ignores its frames.</summary>
     Disowned = 7,
 
-    /// <summary>Two that do not lead or follow each other get to know each other; body: 1 if an answer is wanted, else 0.</summary>
+    /// <summary>Introduces two members that exchange no Raft messages. Body: 1 to request a reply, or else 0.</summary>
     Greeting = 8,
 
-    /// <summary>What the sender holds: a <see cref="NodeLoad"/>. Only once all members know it, as what follows.</summary>
+    /// <summary>
+    /// The sender's <see cref="NodeLoad"/>. This and the later kinds are sent only once all members support them.
+    /// </summary>
     Load = 9,
 
-    /// <summary>The receiver leads a shard, and another member is to; body: shard varuint | node u64.</summary>
+    /// <summary>Asks a shard's leader to transfer leadership. Body: shard varuint | target node u64.</summary>
     LeadElsewhere = 10,
 
     /// <summary>
@@ -66,7 +70,9 @@ internal enum PeerItem : byte
     /// </summary>
     Question = 20,
 
-    /// <summary>From such a member. Body: n varuint, n x (shard varuint | version varuint | stage u8).</summary>
+    /// <summary>
+    /// A standby member's report of its replicas. Body: n varuint, n x (shard varuint | version varuint | stage u8).
+    /// </summary>
     StandbyCopies = 21,
 }
 
@@ -82,28 +88,30 @@ internal sealed record SnapshotOffer(
     ShardId Shard, int Machine, ReplicaId From, ReplicaId To, Term Term, ulong Stream, LogPosition Position,
     ImmutableArray<(string Name, long Length)> Files, ReadOnlyMemory<byte> Manifest);
 
-/// <summary>A piece of a snapshot. Pieces come in order; <paramref name="Offset"/> counts over all files together.</summary>
+/// <summary>
+/// A chunk of a snapshot. <paramref name="Offset"/> is its position in the concatenation of all files.
+/// </summary>
 internal readonly record struct SnapshotChunk(ShardId Shard, ulong Stream, long Offset, ReadOnlyMemory<byte> Bytes);
 
-/// <summary>What a receiver says of a snapshot.</summary>
+/// <summary>The state of a snapshot transfer at its receiver.</summary>
 internal enum SnapshotState : byte
 {
-    /// <summary>Send more from the offset on.</summary>
+    /// <summary>The receiver expects the next chunk at the offset.</summary>
     Receiving = 1,
 
-    /// <summary>All is verified and in use, or the replica no longer needs it.</summary>
+    /// <summary>The snapshot is verified and installed, or the replica no longer needs it.</summary>
     Installed = 2,
 
-    /// <summary>It could not be used; the stream is over.</summary>
+    /// <summary>The transfer has failed and is over.</summary>
     Failed = 3,
 }
 
-/// <summary>How far the receiver has come.</summary>
+/// <summary>The receiver's acknowledgement of a snapshot transfer.</summary>
 internal readonly record struct SnapshotProgress(ShardId Shard, ulong Stream, SnapshotState State, long Offset);
 
 /// <summary>
-/// Codec of the frames between nodes. A frame is the number of the sender's data directory, u64, and a sequence of items: kind u8 |
-/// length u32 | body. Framing, checksum and identity of the connection are the host's.
+/// Encodes the frames between nodes. A frame is the id of the sender's data directory (u64), followed by items: kind
+/// u8 | length u32 | body. The host provides framing, checksums and the authentication of the peer.
 /// </summary>
 internal static class PeerFrame
 {
@@ -113,7 +121,7 @@ internal static class PeerFrame
     private const int MaxFiles = 1_000_000;
     private const long MaxTime = 1L << 47; // It fits into a stamp, and no sum of times overflows.
 
-    /// <summary>The number of the sender's data directory.</summary>
+    /// <summary>Reads the id of the sender's data directory.</summary>
     public static ulong DirectoryOf(ReadOnlySpan<byte> frame) => BinaryPrimitives.ReadUInt64LittleEndian(frame);
 
     /// <summary>The shard whose replica an item is for; null if the item is for the member.</summary>
@@ -404,7 +412,7 @@ internal static class PeerFrame
             string name = reader.Text();
             ulong length = reader.VarUInt();
 
-            // The name becomes a path here: only plain file names may pass, whatever a peer sends.
+            // The name becomes part of a path, so only plain file names are accepted from a peer.
             if (!IsPlainName(name) || length > long.MaxValue / MaxFiles) { return false; }
             files.Add((name, (long)length));
         }
@@ -462,7 +470,7 @@ internal static class PeerFrame
         return true;
     }
 
-    /// <summary>Cuts the next item off a frame; false if the frame is malformed there.</summary>
+    /// <summary>Removes the next item from a frame. Returns false if that item is malformed.</summary>
     public static bool TryNext(ref ReadOnlyMemory<byte> frame, out PeerItem item, out ReadOnlyMemory<byte> body)
     {
         var reader = new ByteReader(frame.Span);
