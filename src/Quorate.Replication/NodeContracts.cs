@@ -148,7 +148,7 @@ public sealed record NodeConfig
     /// <summary>The maximum number of pending reads per shard. Further reads are refused. Default: 100,000.</summary>
     public int MaxWaitingReads { get; init; } = 100_000;
 
-    /// <summary>Bytes of flushed entries kept in the log, per shard, for followers that lag a little. Default: 16 MiB.</summary>
+    /// <summary>The bytes of flushed entries that each log retains for slow followers. Default: 16 MiB.</summary>
     public long LogRetainBytes { get; init; } = 16L * 1024 * 1024;
 
     /// <summary>
@@ -406,7 +406,7 @@ public abstract class ReadRequest
 
     internal long DeadlineTick { get; set; }
 
-    internal long PatientTick { get; set; }
+    internal long FallbackTick { get; set; }
 }
 
 /// <summary>A pending leadership transfer. The node calls <see cref="Complete"/> at most once, on its loop.</summary>

@@ -62,7 +62,7 @@ public readonly record struct ReadLevel
 
     /// <summary>True if the view provably has everything that the session has seen of this shard.</summary>
     internal bool IsIn(IReadView view, ShardId shard, KeyspaceList known) =>
-        Seen!.Tells(shard, known, out ulong least) && (least == 0 || (Position?.Invoke(view) ?? view.AppliedIndex.Value) >= least);
+        Seen!.TryGetPosition(shard, known, out ulong minimum) && (minimum == 0 || (Position?.Invoke(view) ?? view.AppliedIndex.Value) >= minimum);
 }
 
 /// <summary>The consistency level at which a read was served: the requested one or a stronger one.</summary>

@@ -6,14 +6,14 @@ namespace Quorate.Replication;
 /// <summary>
 /// The position that a session has seen in each shard. Its next read, on any node, sees at least that. Immutable.
 /// </summary>
-/// <param name="seen">One position for each of at most <see cref="MostShards"/> shards.</param>
+/// <param name="seen">One position for each of at most <see cref="MaxShards"/> shards.</param>
 /// <param name="isComplete">False if the session has also seen other shards.</param>
 public sealed class SessionToken(ImmutableArray<(ShardId Shard, ulong Position)> seen, bool isComplete)
 {
     /// <summary>
     /// The maximum number of shards in a token. Beyond it, the oldest is dropped, and the token becomes incomplete.
     /// </summary>
-    public const int MostShards = 64;
+    public const int MaxShards = 64;
 
     /// <summary>The token of a session that has seen nothing.</summary>
     public static readonly SessionToken Empty = new([], isComplete: true);
@@ -33,22 +33,22 @@ public sealed class SessionToken(ImmutableArray<(ShardId Shard, ulong Position)>
             return position <= Seen[i].Position ? this : new(Seen.SetItem(i, (shard, position)), IsComplete);
         }
 
-        return Seen.Length < MostShards ? new(Seen.Add((shard, position)), IsComplete) : new(Seen.RemoveAt(0).Add((shard, position)), isComplete: false);
+        return Seen.Length < MaxShards ? new(Seen.Add((shard, position)), IsComplete) : new(Seen.RemoveAt(0).Add((shard, position)), isComplete: false);
     }
 
     /// <summary>Finds the position that a view of a shard must have reached.</summary>
     /// <param name="shard">The shard.</param>
     /// <param name="known">The keyspaces that this node knows.</param>
-    /// <param name="least">The minimum position.</param>
+    /// <param name="minimum">The minimum position.</param>
     /// <returns>False if no position of the view can prove that it has what the session has seen.</returns>
-    internal bool Tells(ShardId shard, KeyspaceList known, out ulong least)
+    internal bool TryGetPosition(ShardId shard, KeyspaceList known, out ulong minimum)
     {
-        least = 0;
+        minimum = 0;
         if (known.IsDeleted(shard) || IsAheadOf(known)) { return false; }
         foreach ((ShardId named, ulong position) in Seen)
         {
             if (named != shard) { continue; }
-            least = position;
+            minimum = position;
             return true;
         }
 

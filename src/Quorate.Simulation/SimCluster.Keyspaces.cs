@@ -229,7 +229,7 @@ public sealed partial class SimCluster : ISimState
     private static bool HasVoters(ShardStatus cluster)
     {
         int full = cluster.Members.Length - cluster.Learners.Length;
-        return full - cluster.Standbys.Length == Math.Min(full, ClusterVotes.Most);
+        return full - cluster.Standbys.Length == Math.Min(full, ClusterVotes.MaxVoters);
     }
 
     private static IEnumerable<NodeId> NodesOf(ShardStatus status) => status.Members.Select(static member => member.Node).Order();

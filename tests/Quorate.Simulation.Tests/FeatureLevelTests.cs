@@ -50,7 +50,7 @@ public sealed class FeatureLevelTests
         leader.Do(static core =>
         {
             core.Level = FeatureLevel.FifthRelease;
-            core.FindAny(ShardId.First)!.TellLevel();
+            core.FindAny(ShardId.First)!.ProposeLevel();
         });
         long flushed = cluster.Now + 200_000;
         cluster.RunUntil(now => now.Now > flushed, TimeSpan.FromSeconds(1));

@@ -124,7 +124,7 @@ public sealed class StoppedNode : IDisposable
             }
             catch (CorruptFileException damage) when (skipsDamage)
             {
-                replica.NoteDamage(damage, canGoOn: false);
+                replica.NoteDamage(damage, canContinue: false);
                 _replicas[replica.Shard] = new(Unconfirmed: 0, replica.IsTombstoned, IsOnlyVoter(replica))
                 {
                     StoppedAfter = replica.Engine.Applied.Index,

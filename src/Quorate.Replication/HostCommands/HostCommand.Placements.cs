@@ -171,7 +171,7 @@ internal static partial class HostCommand
             return new PlacementChange.Encrypts(new(new ByteReader(id).U64()));
         }
 
-        if (command is [0, TellSplitKind, ..] && level >= FeatureLevel.Splits) { return ReadTold(command); }
+        if (command is [0, ReportSplitKind, ..] && level >= FeatureLevel.Splits) { return ReadSplitReport(command); }
         if (command is [0, AddVolumeKind, ..] && level >= FeatureLevel.ObjectKeyspaces) { return ReadVolume(command); }
         if (command is [0, BeginSplitKind, ..]) { return ReadBeginSplit(command, level); }
         if (command is [0, GrowthKind, ..]) { return ReadGrowth(command, level); }
@@ -240,13 +240,13 @@ internal static partial class HostCommand
             return reader.AtEnd && move.To != move.From ? move : null;
         }
 
-        var told = new PlacementChange.Describe(new(reader.U64()), reader.Text(), (long)reader.VarUInt());
+        var reported = new PlacementChange.Describe(new(reader.U64()), reader.Text(), (long)reader.VarUInt());
         if (level >= FeatureLevel.Labels && reader.Remaining > 0)
         {
-            told = told with { Labels = MemberLabels.Parse(reader.Text()) };
-            if (told.Labels is { IsEmpty: true } or { IsValid: false }) { return null; }
+            reported = reported with { Labels = MemberLabels.Parse(reader.Text()) };
+            if (reported.Labels is { IsEmpty: true } or { IsValid: false }) { return null; }
         }
 
-        return reader.AtEnd && told.Weight > 0 && System.Text.Encoding.UTF8.GetByteCount(told.Zone) <= MemberTraits.MostZoneBytes ? told : null;
+        return reader.AtEnd && reported.Weight > 0 && System.Text.Encoding.UTF8.GetByteCount(reported.Zone) <= MemberTraits.MostZoneBytes ? reported : null;
     }
 }

@@ -9,7 +9,7 @@ namespace Quorate.Replication;
 /// </summary>
 internal static partial class HostCommand
 {
-    private const byte TellSplitKind = 11;
+    private const byte ReportSplitKind = 11;
     private const byte PrepareSplitKind = 12;
     private const byte SplitKind = 13;
     private const byte TrimKind = 14;
@@ -48,11 +48,11 @@ internal static partial class HostCommand
     }
 
     /// <summary>To the cluster group. Body: child varuint | stage u8.</summary>
-    public static ReadOnlyMemory<byte> TellSplit(PlacementChange.Split told)
+    public static ReadOnlyMemory<byte> ReportSplit(PlacementChange.Split reported)
     {
-        ByteWriter command = Begin(TellSplitKind);
-        command.VarUInt(told.Child.Value);
-        command.U8((byte)told.Stage);
+        ByteWriter command = Begin(ReportSplitKind);
+        command.VarUInt(reported.Child.Value);
+        command.U8((byte)reported.Stage);
         return command.WrittenMemory;
     }
 
@@ -106,13 +106,13 @@ internal static partial class HostCommand
         return reader.AtEnd && split.Slot > 0 && level >= FeatureLevel.AutomaticSplits ? split : null;
     }
 
-    /// <summary>Reads what <see cref="TellSplit"/> wrote; null for any other command.</summary>
-    public static PlacementChange.Split? ReadTold(ReadOnlySpan<byte> command)
+    /// <summary>Reads what <see cref="ReportSplit"/> wrote; null for any other command.</summary>
+    public static PlacementChange.Split? ReadSplitReport(ReadOnlySpan<byte> command)
     {
-        if (command is not [0, TellSplitKind, ..]) { return null; }
+        if (command is not [0, ReportSplitKind, ..]) { return null; }
         var reader = new ByteReader(command[2..]);
-        var told = new PlacementChange.Split(new(reader.VarUInt()), (SplitStage)reader.U8());
-        return reader.AtEnd && told.Stage is > SplitStage.Begun and <= SplitStage.Refused ? told : null;
+        var reported = new PlacementChange.Split(new(reader.VarUInt()), (SplitStage)reader.U8());
+        return reader.AtEnd && reported.Stage is > SplitStage.Begun and <= SplitStage.Refused ? reported : null;
     }
 }
 

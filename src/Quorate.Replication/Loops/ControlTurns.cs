@@ -8,14 +8,14 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class ControlTurns(NodeCore node)
 {
-    private const int FirstPatienceTicks = 2; // The first tick may be almost over.
+    private const int FirstTimeoutTicks = 2; // The first tick may be almost over.
 
     private readonly ImmutableArray<ShardLoop> _dataLoops = node.Loops[1..];
     private readonly List<Action> _work = [];
     private readonly List<ShardLoop> _late = [];
     private bool _isAtRest = true; // No data loop runs while the node opens.
     private long? _deadline;
-    private int _patience = FirstPatienceTicks;
+    private int _timeoutTicks = FirstTimeoutTicks;
 
     /// <summary>True while no data loop can run, so that the system loop may use any replica.</summary>
     public bool IsAtRest
@@ -47,7 +47,7 @@ internal sealed class ControlTurns(NodeCore node)
     public void Advance()
     {
         if (!HasWork || !AreLateLoopsReady()) { return; }
-        _deadline ??= node.Now + _patience;
+        _deadline ??= node.Now + _timeoutTicks;
         bool areAllPaused = true;
         foreach (ShardLoop loop in _dataLoops) { areAllPaused &= loop.Host.TryPause(); }
         if (areAllPaused) { RunAll(); }
@@ -76,7 +76,7 @@ internal sealed class ControlTurns(NodeCore node)
         }
 
         _deadline = null;
-        _patience = Math.Min(2 * _patience, Math.Max(FirstPatienceTicks, node.Config.Raft.ElectionTicks / 4));
+        _timeoutTicks = Math.Min(2 * _timeoutTicks, Math.Max(FirstTimeoutTicks, node.Config.Raft.ElectionTicks / 4));
     }
 
     private void RunAll()
@@ -84,7 +84,7 @@ internal sealed class ControlTurns(NodeCore node)
         long began = node.SystemLoop.Host.Microseconds;
         Action[] all = [.. _work];
         _work.Clear();
-        (_deadline, _patience, _isAtRest) = (null, FirstPatienceTicks, true);
+        (_deadline, _timeoutTicks, _isAtRest) = (null, FirstTimeoutTicks, true);
         foreach (Action work in all) { Run(work); }
         _isAtRest = false;
         (Count, Microseconds) = (Count + 1, Microseconds + node.SystemLoop.Host.Microseconds - began);

@@ -29,7 +29,7 @@ public sealed class LogQueue(NodeConfig config)
     public void Take(List<LogBatch> taken)
     {
         while (_system.Count > 0) { Move(_system, taken); }
-        for (long least = Bytes - config.SyncBytes; Count > 0 && Bytes > least; _next = (_next + 1) % _data.Length)
+        for (long minLeft = Bytes - config.SyncBytes; Count > 0 && Bytes > minLeft; _next = (_next + 1) % _data.Length)
         {
             if (_data[_next].Count > 0) { Move(_data[_next], taken); }
         }

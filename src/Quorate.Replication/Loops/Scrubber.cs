@@ -96,6 +96,6 @@ internal sealed class Scrubber(ShardLoop loop)
         }
 
         Probes.ScrubFound.Hit();
-        loop.FoundDamage(replica, damage, canGoOn: true);
+        loop.FoundDamage(replica, damage, canContinue: true);
     }
 }

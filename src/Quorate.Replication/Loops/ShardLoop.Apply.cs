@@ -9,20 +9,20 @@ public sealed partial class ShardLoop
     internal void Damaged(ShardId shard, CorruptFileException damage)
     {
         if (Find(shard) is not { IsBlank: false } replica || !replica.Uses(damage.FilePath)) { return; }
-        if (View.HasPeers) { FoundDamage(replica, damage, canGoOn: true); }
+        if (View.HasPeers) { FoundDamage(replica, damage, canContinue: true); }
         else { replica.NoteLastingDamage(); }
     }
 
     /// <summary>Marks a replica as damaged. It is replaced as soon as the others hold all that it holds.</summary>
     /// <param name="replica">The replica.</param>
     /// <param name="damage">The corruption that was found.</param>
-    /// <param name="canGoOn">False if the replica's state is wrong, or it cannot apply further entries.</param>
+    /// <param name="canContinue">False if the replica's state is wrong, or it cannot apply further entries.</param>
     /// <exception cref="CorruptFileException">The member has no peer that could repair the replica.</exception>
-    internal void FoundDamage(Replica replica, CorruptFileException damage, bool canGoOn)
+    internal void FoundDamage(Replica replica, CorruptFileException damage, bool canContinue)
     {
         if (!View.HasPeers) { throw damage; }
         if (replica.Damage is null) { ReportDamage(replica.Shard, damage.Message); }
-        replica.NoteDamage(damage, canGoOn);
+        replica.NoteDamage(damage, canContinue);
     }
 
     internal void ReportDamage(ShardId shard, string damage)
@@ -52,7 +52,7 @@ public sealed partial class ShardLoop
                 replica.Shard, "replica-damaged",
                 $"reason=\"a command failed in a restored keyspace, whose backup may have had invalid records "
                 + $"({reason})\" next=\"if the keyspace stays unavailable, delete it and restore another backup\"");
-            replica.NoteDamage(new(replica.Directory, 0, reason), canGoOn: false);
+            replica.NoteDamage(new(replica.Directory, 0, reason), canContinue: false);
         }
     }
 
@@ -99,11 +99,11 @@ public sealed partial class ShardLoop
             }
 
             Quota.Applied(replica);
-            if (replica.JudgeByCheck() is { } difference) { FoundDamage(replica, difference, canGoOn: false); }
+            if (replica.FindDivergence() is { } difference) { FoundDamage(replica, difference, canContinue: false); }
         }
         catch (CorruptFileException damage)
         {
-            FoundDamage(replica, damage, canGoOn: false);
+            FoundDamage(replica, damage, canContinue: false);
         }
 
         if (replica.IsDueForReplacement && !replica.AwaitsReplacement) { AskForReplacement(replica); }

@@ -153,7 +153,7 @@ public sealed partial class ShardLoop
     /// True if other members can take over the commands of a replica that has left. Commands for the cluster group fail
     /// instead, because doors complete their replies from this node's map, which a removed member no longer receives.
     /// </summary>
-    internal bool GoesOnElsewhere(ShardId shard) => shard != ShardId.Cluster && !Keyspaces.IsDeleted(shard);
+    internal bool ContinuesElsewhere(ShardId shard) => shard != ShardId.Cluster && !Keyspaces.IsDeleted(shard);
 
     /// <summary>The size of a shard's replica on this member, or else the size that another one has reported.</summary>
     internal long SizeOf(ShardId shard) => _member.Peek(shard) is { IsBlank: false } replica

@@ -28,7 +28,7 @@ public sealed partial class ShardLoop
         (_member, Index, Host, _random) = (member, index, host, random);
         (Config, View) = (member.Config, member.View);
         _budget = new(host, Config.TurnMicroseconds);
-        SparePieces = new(Config.OverwritesFreedPayloads);
+        ChunkPool = new(Config.OverwritesFreedPayloads);
         SystemLog = new(host, index, isSystem: true);
         DataLog = new(host, index, isSystem: false);
         _urgent = new(this, member.DirectoryId, isUrgent: true);
@@ -113,7 +113,7 @@ public sealed partial class ShardLoop
 
     internal KeyspaceWindows Windows { get; }
 
-    internal SparePieces SparePieces { get; }
+    internal ChunkPool ChunkPool { get; }
 
     /// <summary>The long commands of this loop that need much memory, in order. Only the first may run.</summary>
     internal List<CommandSteps> LargeCommands { get; } = [];
@@ -159,7 +159,7 @@ public sealed partial class ShardLoop
         Scrubber.Tick(ScrubSharers());
         if (Age - _trimmedAt < 60L * Config.Raft.ElectionTicks) { return; }
         _trimmedAt = Age;
-        SparePieces.Trim();
+        ChunkPool.Trim();
         _applies.Trim();
     }
 
@@ -313,8 +313,8 @@ public sealed partial class ShardLoop
     /// <summary>Frees the buffers that the loop keeps for the next request.</summary>
     internal void Rest()
     {
-        SparePieces.Trim(); // The first call frees the chunks that were not used recently, and the second the rest.
-        SparePieces.Trim();
+        ChunkPool.Trim(); // The first call frees the chunks that were not used recently, and the second the rest.
+        ChunkPool.Trim();
         SystemLog.Rest();
         DataLog.Rest();
     }
@@ -370,7 +370,7 @@ public sealed partial class ShardLoop
     private bool TryGoOn(ProposeRequest request, Replica? tombstone)
     {
         UsedNumbers used = tombstone?.Used ?? UsedOf(request.Shard);
-        if (used.Requests is not { } numbers || !GoesOnElsewhere(request.Shard)) { return false; }
+        if (used.Requests is not { } numbers || !ContinuesElsewhere(request.Shard)) { return false; }
         ulong sequence = numbers.Skip();
         request.Order?.Last = sequence; // If the replica returns meanwhile, it must not let a later command overtake.
         return request.TryGoOn(new(Session, sequence, used.Applied, Level), wasSent: false);

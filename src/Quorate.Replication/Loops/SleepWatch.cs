@@ -10,7 +10,7 @@ namespace Quorate.Replication;
 internal sealed class SleepWatch(ShardLoop loop)
 {
     private readonly List<Replica> _awake = [];
-    private readonly SortedSet<NodeId> _companions = [];
+    private readonly SortedSet<NodeId> _keepalivePeers = [];
     private readonly Queue<Replica> _toFlush = [];
     private Replica? _flushing;
     private long _nextFlushTick;
@@ -26,7 +26,7 @@ internal sealed class SleepWatch(ShardLoop loop)
     public bool IsIdle => _awake.Count + _toFlush.Count == 0;
 
     /// <summary>The peers that need keepalives for this loop's replicas. A gauge.</summary>
-    public ImmutableArray<NodeId> Companions { get; private set; } = [];
+    public ImmutableArray<NodeId> KeepalivePeers { get; private set; } = [];
 
     /// <summary>How often a sleeping replica has closed its files. A gauge.</summary>
     public long Rested { get; set; }
@@ -40,9 +40,9 @@ internal sealed class SleepWatch(ShardLoop loop)
     }
 
     /// <summary>Adds the peers of a replica that sends no messages to those that get keepalives.</summary>
-    public void Accompany(Replica replica)
+    public void AddKeepalivePeers(Replica replica)
     {
-        foreach (NodeId member in replica.Sleep.Companions) { _companions.Add(member); }
+        foreach (NodeId member in replica.Sleep.KeepalivePeers) { _keepalivePeers.Add(member); }
     }
 
     /// <summary>Queues a sleeping replica for a flush. They are flushed one at a time, as there may be many.</summary>
@@ -74,21 +74,21 @@ internal sealed class SleepWatch(ShardLoop loop)
         });
         CheckSleepers();
         FlushNext();
-        if (loop.Now % loop.Config.Raft.HeartbeatTicks == 0) { PublishCompanions(); }
+        if (loop.Now % loop.Config.Raft.HeartbeatTicks == 0) { PublishKeepalivePeers(); }
     }
 
-    private void PublishCompanions()
+    private void PublishKeepalivePeers()
     {
         foreach (Replica replica in _awake)
         {
             // A learner cannot campaign. If its shard sleeps, the leader wakes when it hears this member again.
             if (!replica.Peers.HasNoLeader) { continue; }
-            Accompany(replica);
-            if (replica.KnowsNoMembers) { _companions.UnionWith(loop.Hearing.Known); }
+            AddKeepalivePeers(replica);
+            if (replica.KnowsNoMembers) { _keepalivePeers.UnionWith(loop.Hearing.Known); }
         }
 
-        _companions.Remove(loop.Config.Node);
-        if (!_companions.SequenceEqual(Companions)) { Companions = [.. _companions]; }
+        _keepalivePeers.Remove(loop.Config.Node);
+        if (!_keepalivePeers.SequenceEqual(KeepalivePeers)) { KeepalivePeers = [.. _keepalivePeers]; }
     }
 
     private void FlushNext()
@@ -112,8 +112,8 @@ internal sealed class SleepWatch(ShardLoop loop)
             if (!_isCheckDue) { return; }
             (_isCheckDue, _nextCheck) = (false, 0);
             _toCheck = [.. loop.Replicas.Where(static replica => replica.IsAsleep)];
-            _companions.Clear();
-            foreach (Replica replica in _toCheck) { Accompany(replica); }
+            _keepalivePeers.Clear();
+            foreach (Replica replica in _toCheck) { AddKeepalivePeers(replica); }
         }
 
         int end = Math.Min(_toCheck.Length, _nextCheck + (_toCheck.Length / loop.Config.Raft.HeartbeatTicks) + 1);

@@ -79,7 +79,7 @@ internal sealed class WriteMemory(NodeConfig config)
         if (unflushed <= half && RetainBytes == config.LogRetainBytes) { return; }
         foreach (Replica replica in _holders)
         {
-            if (replica.LogBytes > RetainBytes) { replica.ForgetLog(); }
+            if (replica.LogBytes > RetainBytes) { replica.CompactLog(); }
             bool isOverShare = (unflushed > half && replica.Engine.UnflushedBytes > ShareOf(replica))
                 || (replica.LogBytes > 2 * logShare && replica.FlushShortensLog);
             if (isOverShare && !replica.Engine.HasWaitingMemTables) { replica.ReleaseMemory(); }

@@ -16,7 +16,7 @@ internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
         if (node.Config.ClusterMachine == 0 || node.IsStopping) { return; }
         if (node.Level >= FeatureLevel.Placements && node.Map is { Placements: null } map && map.Keeper == ShardId.Cluster && node.Find(ShardId.Cluster) is { Role: Role.Leader } keeping)
         {
-            keeping.AskToMove(HostCommand.BeginPlacements);
+            keeping.ProposeStep(HostCommand.BeginPlacements);
         }
 
         if (node.Find(ShardId.First) is not { IsBlank: false, IsHalted: false } first) { return; }
@@ -24,7 +24,7 @@ internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
         bool isFirstLed = first.Role == Role.Leader;
         if (state == ClusterRecordsState.Kept)
         {
-            if (isFirstLed && node.Level >= FeatureLevel.ClusterGroup) { first.AskToMove(HostCommand.Freeze); }
+            if (isFirstLed && node.Level >= FeatureLevel.ClusterGroup) { first.ProposeStep(HostCommand.Freeze); }
             return;
         }
 
@@ -40,19 +40,19 @@ internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
         if (state == ClusterRecordsState.Given && node.Find(ShardId.Cluster) is
             { ClusterRecords.State: ClusterRecordsState.Awaited, CanChangeMembers: true } recovered)
         {
-            recovered.AskToMove(first.Adoption);
+            recovered.ProposeStep(first.Adoption);
         }
 
         if (state != ClusterRecordsState.Frozen) { return; }
         if (node.Map.Keeper == ShardId.Cluster)
         {
-            if (isFirstLed) { first.AskToMove(HostCommand.Give); }
+            if (isFirstLed) { first.ProposeStep(HostCommand.Give); }
         }
         else if (node.Find(ShardId.Cluster) is { Role: Role.Leader } cluster && !cluster.Membership.IsJoint
             && GroupChange.IsDone(cluster.Members.Placements, first.Members.Placements))
         {
             // The learners have joined the new group too, as they join a keyspace's group.
-            cluster.AskToMove(first.Adoption);
+            cluster.ProposeStep(first.Adoption);
         }
     }
 }

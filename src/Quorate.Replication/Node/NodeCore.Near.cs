@@ -26,7 +26,7 @@ public readonly record struct NearRead(IReadView? View, ServedLevel Served, bool
 public sealed partial class NodeCore
 {
     // The maximum age, in milliseconds, of the ReadIndex round against which missing entries are counted.
-    private const long OldestCount = 1000;
+    private const long MaxRoundAge = 1000;
 
     /// <summary>Opens a view of this node's applied state; null if it cannot serve the shard. Any thread.</summary>
     /// <exception cref="ObjectDisposedException">The state was just replaced by a snapshot: call again.</exception>
@@ -90,7 +90,7 @@ public sealed partial class NodeCore
             long age = Math.Max(0, now - last.AskedAt) + 1; // Both times are truncated to whole milliseconds.
             if (level.Kind == ReadKind.BoundedEntries)
             {
-                if (age <= OldestCount) { behind = last.Index > view.AppliedIndex ? last.Index - view.AppliedIndex : 0; }
+                if (age <= MaxRoundAge) { behind = last.Index > view.AppliedIndex ? last.Index - view.AppliedIndex : 0; }
             }
             else if (last.Index <= view.AppliedIndex)
             {
@@ -101,7 +101,7 @@ public sealed partial class NodeCore
                 behind = Math.Max(0, now - served.AskedAt) + 1;
             }
 
-            isAging = !last.IsBeingRenewed && age > (level.Kind == ReadKind.BoundedEntries ? OldestCount : level.Most) / 2;
+            isAging = !last.IsBeingRenewed && age > (level.Kind == ReadKind.BoundedEntries ? MaxRoundAge : level.Most) / 2;
             last.IsBeingRenewed |= isAging;
         }
 

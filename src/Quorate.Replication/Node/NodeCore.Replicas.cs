@@ -97,7 +97,7 @@ public sealed partial class NodeCore
         }
 
         // A map that is being rebuilt does not say yet what has left.
-        if (Map.Places(shard) || Peek(ShardId.Cluster) is { IsMended: false }) { return null; }
+        if (Map.Places(shard) || Peek(ShardId.Cluster) is { IsRepaired: false }) { return null; }
         if (Has(shard) || IsStopping || Config.Machines(shard, machine) is null) { return null; }
         if (shard != ShardId.First && !ControlTurns.IsAtRest)
         {

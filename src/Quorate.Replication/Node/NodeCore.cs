@@ -301,7 +301,7 @@ public sealed partial class NodeCore : IDisposable
     /// <summary>Ticks the controllers.</summary>
     internal void EndTick()
     {
-        if (Now % Config.Raft.HeartbeatTicks == 0) { Peers.SendSignsOfLife(); }
+        if (Now % Config.Raft.HeartbeatTicks == 0) { Peers.SendKeepalives(); }
         Reconciler.Tick();
         _follower.Tick();
         _splits.Tick();
@@ -319,8 +319,8 @@ public sealed partial class NodeCore : IDisposable
     /// <summary>Lets the controllers act on what has changed, at the start of a flush of the system loop.</summary>
     internal void RunControllers()
     {
-        if (Reconciler.HasNews) { Control(Reconciler.Look); }
-        if (_follower.HasNews) { Control(_follower.Look); }
+        if (Reconciler.HasNews) { Control(Reconciler.Reconcile); }
+        if (_follower.HasNews) { Control(_follower.Reconcile); }
         ControlTurns.Advance();
         foreach ((ShardId shard, string damage) in _damageAtOpening)
         {

@@ -61,11 +61,11 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
     }
 
     /// <summary>Sends a keepalive, which is a frame with only a header, to each peer that needs one.</summary>
-    public void SendSignsOfLife()
+    public void SendKeepalives()
     {
         foreach (ShardLoop loop in node.Loops)
         {
-            foreach (NodeId peer in loop.Sleep.Companions) { node.FrameTo(peer); }
+            foreach (NodeId peer in loop.Sleep.KeepalivePeers) { node.FrameTo(peer); }
         }
 
         // The leaders that must contact a joining member may sleep until they hear from it.
@@ -108,8 +108,8 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
                 return true;
 
             case PeerItem.Question:
-                if (PeerFrame.ReadQuestion(body) is not { } told) { return false; }
-                node.Standby.Questions.Receive(from, told.Step, told.Question, told.Applied);
+                if (PeerFrame.ReadQuestion(body) is not { } reported) { return false; }
+                node.Standby.Questions.Receive(from, reported.Step, reported.Question, reported.Applied);
                 return true;
 
             case PeerItem.StandbyCopies:

@@ -13,7 +13,7 @@ namespace Quorate.Replication;
 /// </remarks>
 internal sealed class ReplicaReconciler(NodeCore node)
 {
-    private const int MostJobs = 8; // These jobs mostly wait for the disk.
+    private const int MaxJobs = 8; // These jobs mostly wait for the disk.
 
     private readonly SortedDictionary<ShardId, ReplicaId> _wanted = [];
 
@@ -37,15 +37,15 @@ internal sealed class ReplicaReconciler(NodeCore node)
         && node.Peek(ShardId.Cluster) is { IsTombstoned: true };
 
     /// <summary>Compares the replicas with the map, and starts the necessary jobs. It needs a control turn.</summary>
-    public void Look()
+    public void Reconcile()
     {
         if (!HasNews) { return; }
         ShardMap map = node.Map;
         IEnumerable<ShardId> shards = (_seen is null ? null : map.ChangedSince(_seen)) ?? [.. node.Shards, .. map.Keyspaces.Shards, ShardId.First];
         _seen = map;
-        ShardId[] looked = [.. _noted.Union(IsRemovedStandby ? node.Shards : shards)];
+        ShardId[] compared = [.. _noted.Union(IsRemovedStandby ? node.Shards : shards)];
         _noted.Clear();
-        foreach (ShardId shard in looked) { Compare(shard); }
+        foreach (ShardId shard in compared) { Compare(shard); }
         WorkNext();
     }
 
@@ -183,8 +183,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
 
         // A map that is being rebuilt may be older than the one that this node had, and could bring back a replica that
         // has left.
-        if (node.FindAny(node.Map.Keeper) is { IsMended: false }) { return; }
-        while (_wanted.Count > 0 && _working.Count < MostJobs)
+        if (node.FindAny(node.Map.Keeper) is { IsRepaired: false }) { return; }
+        while (_wanted.Count > 0 && _working.Count < MaxJobs)
         {
             (ShardId shard, ReplicaId self) = _wanted.First();
             _wanted.Remove(shard);
@@ -326,7 +326,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
         _receiving.RemoveAll(static replica => replica.ReceivingJobs == 0);
         foreach ((ShardId shard, (ShardId, LogIndex) goneAt) in _gone
             .Where(gone => IsOnDisk(gone.Value) && !_receiving.Exists(replica => replica.Shard == gone.Key))
-            .Take(MostJobs - _working.Count).ToArray())
+            .Take(MaxJobs - _working.Count).ToArray())
         {
             _gone.Remove(shard);
             _working.Add(shard);

@@ -11,7 +11,7 @@ namespace Quorate.Replication;
 internal static class ClusterVotes
 {
     /// <summary>The maximum number of voters.</summary>
-    public const int Most = 5;
+    public const int MaxVoters = 5;
 
     /// <summary>The feature level that this limit needs.</summary>
     public const int Level = FeatureLevel.ManyKeyspaces;
@@ -28,11 +28,11 @@ internal static class ClusterVotes
     public static ImmutableArray<Placement> Wanted(ImmutableArray<Placement> members, Func<ReplicaId, bool> votes, Func<Placement, bool> isFit, ZoneRules zones, ImmutableArray<Placement> first)
     {
         List<Placement> left = [.. members.Where(static member => member.Part == ReplicaPart.Voter)];
-        if (left.Count <= Most) { return members; }
+        if (left.Count <= MaxVoters) { return members; }
         List<NodeId> chosen = [.. first.Where(left.Remove).Select(static member => member.Node)];
-        while (chosen.Count < Most)
+        while (chosen.Count < MaxVoters)
         {
-            Placement next = left.OrderBy(member => !isFit(member)).ThenBy(member => zones.Excess([.. chosen, member.Node], Most)).ThenBy(member => !votes(member.Replica)).ThenBy(static member => member.Replica).First();
+            Placement next = left.OrderBy(member => !isFit(member)).ThenBy(member => zones.Excess([.. chosen, member.Node], MaxVoters)).ThenBy(member => !votes(member.Replica)).ThenBy(static member => member.Replica).First();
             left.Remove(next);
             chosen.Add(next.Node);
         }

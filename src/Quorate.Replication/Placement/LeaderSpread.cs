@@ -45,7 +45,7 @@ internal sealed class LeaderSpread
             NodeId to = preferred.Where(one => CanTakeOver(one, shard.Shard))
                 .Where(one => !preferred.Contains(from) || Evens(from, one, keyspace))
                 .OrderBy(one => LoadAfter(one, keyspace)).ThenBy(one => LoadAfter(one, default))
-                .ThenByDescending(one => PlanDraft.Chance(shard.Shard, one)).FirstOrDefault();
+                .ThenByDescending(one => PlanDraft.TieBreaker(shard.Shard, one)).FirstOrDefault();
             if (to == NodeId.None) { continue; }
             steps.Add(new(shard.Shard, from, to));
             if (steps.Count == MaxSteps) { break; }
@@ -90,7 +90,7 @@ internal sealed class LeaderSpread
         _held.TryGetValue((member, shard), out HeldShard held) && held is { IsLeader: false, IsUnready: false }
         && held.Unheard <= _held[(_leaders[shard], shard)].Unheard
         && _members[member].Facts is { Mode: MemberMode.Full, Traits.Standby: StandbyRole.None, Load: { } load }
-        && load.Pressure <= _report.Limits.MostPressure;
+        && load.Pressure <= _report.Limits.MaxPressure;
 
     private bool Evens(NodeId from, NodeId to, ShardId keyspace)
     {

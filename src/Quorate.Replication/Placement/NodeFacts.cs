@@ -42,7 +42,7 @@ public readonly record struct HeldShard(ShardId Shard, long Bytes, bool IsLeader
         IsPinned = (state & 2) != 0,
         IsUnready = (state & 4) != 0,
         Unheard = (int)((state >> 3) & MaxUnheard),
-        RecentRate = Math.Min((long)(state >> 6), WritePaces.Most / RateUnit) * RateUnit,
+        RecentRate = Math.Min((long)(state >> 6), WritePaces.MaxRate / RateUnit) * RateUnit,
     };
 }
 
@@ -75,8 +75,8 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
     /// <summary>True if its disk is nearly full or has stalled.</summary>
     public bool RefusesWrites => Pressure >= PlacementPlan.Refuses;
 
-    private const int LeastBytes = 3; // The minimum encoded size of one shard.
-    private const int LeastCopyBytes = 12;
+    private const int MinShardBytes = 3; // The minimum encoded size of one shard.
+    private const int MinCopyBytes = 12;
     private const ulong MaxVolumeSize = 1UL << 48; // The sum of all volumes cannot overflow.
 
     /// <summary>The snapshots that the node is sending to new replicas.</summary>
@@ -133,7 +133,7 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
     {
         var reader = new ByteReader(bytes);
         (ulong total, ulong free, int pressure) = (reader.VarUInt(), reader.VarUInt(), reader.Count(int.MaxValue));
-        var shards = new HeldShard[reader.Count(reader.Remaining / LeastBytes)];
+        var shards = new HeldShard[reader.Count(reader.Remaining / MinShardBytes)];
         for (int i = 0; i < shards.Length; i++)
         {
             shards[i] = HeldShard.Of(new(reader.VarUInt()), (long)reader.VarUInt(), reader.VarUInt());
@@ -143,7 +143,7 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
         if (reader.Remaining > 0)
         {
             for (int i = 0; i < shards.Length; i++) { shards[i] = shards[i] with { WritePace = (long)reader.VarUInt() }; }
-            sent = new SentCopy[reader.Count(reader.Remaining / LeastCopyBytes)];
+            sent = new SentCopy[reader.Count(reader.Remaining / MinCopyBytes)];
             for (int i = 0; i < sent.Length; i++) { sent[i] = new(new(reader.VarUInt()), new(reader.U64()), (long)reader.VarUInt(), (long)reader.VarUInt(), (long)reader.VarUInt()); }
         }
 
@@ -157,7 +157,7 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
             splits = [.. read];
         }
 
-        bool isSound = reader.AtEnd && total <= long.MaxValue && free <= total && shards.All(static shard => shard.Bytes >= 0 && shard.WritePace is >= 0 and <= WritePaces.Most) &&
+        bool isSound = reader.AtEnd && total <= long.MaxValue && free <= total && shards.All(static shard => shard.Bytes >= 0 && shard.WritePace is >= 0 and <= WritePaces.MaxRate) &&
             sent.All(static copy => copy.Bytes >= 0 && copy.Total >= copy.Bytes && copy.Milliseconds >= 0);
         return isSound
             ? new((long)total, (long)free, pressure, [.. shards]) { Sent = [.. sent], Splits = splits }
@@ -244,7 +244,7 @@ public sealed record PlacementLimits
     /// <summary>
     /// The maximum steps in one plan. The next plan follows a second later, with newer facts. Default: 16.
     /// </summary>
-    public int MostSteps { get; init; } = 16;
+    public int MaxSteps { get; init; } = 16;
 
     /// <summary>The disk usage above which replicas move off a node. Default: 85.</summary>
     public int FullPercent { get; init; } = 85;
@@ -262,7 +262,7 @@ public sealed record PlacementLimits
     /// The highest <see cref="ShardStatus.WritePressure"/> at which a node still receives replicas or leaderships.
     /// Default: 500, where throttling begins.
     /// </summary>
-    public int MostPressure { get; init; } = 500;
+    public int MaxPressure { get; init; } = 500;
 
     /// <summary>
     /// The fixed cost that is added to each replica's size, because small ones cost too. Default: 16 MiB.

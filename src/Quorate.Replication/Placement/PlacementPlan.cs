@@ -17,7 +17,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
 {
     internal const int Refuses = 1000; // The pressure of a member that refuses writes. It gets no leadership.
 
-    private const int MostPairs = 16; // Balancing considers this many members above their share, and as many below.
+    private const int MaxPairs = 16; // Balancing considers this many members above their share, and as many below.
 
     /// <summary>Makes a plan.</summary>
     /// <param name="table">The placement map.</param>
@@ -36,7 +36,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
             table, isOutage ? [.. nodes.Select(static node => node with { IsLost = false })] : nodes, limits,
             keyspaces);
         Repair(draft);
-        Empty(draft);
+        Drain(draft);
         DropSurplus(draft);
         ReturnSites(draft);
         FollowLabels(draft);
@@ -67,7 +67,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
     private static void Repair(PlanDraft draft)
     {
         NodeId[] full = [.. draft.Nodes.Where(static node => node.IsVoter && node.Mode != MemberMode.Leaving).Select(static node => node.Node)];
-        foreach (ShardPlacements shard in draft.Shards.Where(draft.IsMendable).OrderBy(shard => PlanDraft.HoldersOf(shard).Count(draft.IsThere)).ThenBy(static shard => shard.Shard))
+        foreach (ShardPlacements shard in draft.Shards.Where(draft.IsRepairable).OrderBy(shard => PlanDraft.HoldersOf(shard).Count(draft.IsThere)).ThenBy(static shard => shard.Shard))
         {
             if (draft.IsFull) { return; }
             NodeId[] holders = PlanDraft.HoldersOf(shard);
@@ -93,7 +93,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
 
     // Drains the members that are leaving. A shard without a replication factor keeps at least three replicas, or one
     // on each remaining member if there are fewer. A replica that is still needed stays until it has a successor.
-    private static void Empty(PlanDraft draft)
+    private static void Drain(PlanDraft draft)
     {
         int fewest = Math.Min(3, draft.Nodes.Count(static node => node is { IsVoter: true, IsLost: false, Mode: not MemberMode.Leaving }));
         foreach (NodeFacts leaving in draft.Nodes.Where(static node => node.Mode == MemberMode.Leaving).ToArray())
@@ -135,7 +135,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
                     .Excess([.. holders.Where(other => other != holder)], shard.Copies))
                 .ThenBy(holder => draft.IsPinned(holder, shard))
                 .ThenByDescending(holder => shares[shard.Label].GetValueOrDefault(holder).Above)
-                .ThenBy(holder => PlanDraft.Chance(shard.Shard, holder)).First();
+                .ThenBy(holder => PlanDraft.TieBreaker(shard.Shard, holder)).First();
             if (draft.TryAdd(PlacementReason.Surplus, shard, NodeId.None, dropped))
             {
                 shares[shard.Label] = draft.Shares(shard.Label);
@@ -244,8 +244,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
     private static bool TryBalance(PlanDraft draft, ShardPlacements[] movable, PlacementLimits limits)
     {
         SortedDictionary<NodeId, (long Above, long Share)> shares = draft.Shares(movable[0].Label);
-        NodeId[] givers = [.. shares.Where(static node => node.Value.Above > 0).OrderByDescending(static node => node.Value.Above).Take(MostPairs).Select(static node => node.Key)];
-        NodeId[] takers = [.. shares.Where(static node => node.Value.Above < 0).OrderBy(static node => node.Value.Above).Take(MostPairs).Select(static node => node.Key)];
+        NodeId[] givers = [.. shares.Where(static node => node.Value.Above > 0).OrderByDescending(static node => node.Value.Above).Take(MaxPairs).Select(static node => node.Key)];
+        NodeId[] takers = [.. shares.Where(static node => node.Value.Above < 0).OrderBy(static node => node.Value.Above).Take(MaxPairs).Select(static node => node.Key)];
         foreach (NodeId from in givers)
         {
             foreach (NodeId to in takers)
@@ -254,7 +254,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
                 if (!IsOff(shares[from], limits) && !IsOff(shares[to], limits)) { continue; }
                 foreach (ShardPlacements shard in movable.Where(shard => shard.On(from) is not null && 2 * draft.UnitsOf(shard) < gap && draft.UnitsOf(shard) <= -shares[to].Above && draft.MayGet(to, shard))
                     // Large replicas need the fewest moves.
-                    .OrderByDescending(draft.UnitsOf).ThenByDescending(shard => PlanDraft.Chance(shard.Shard, to)))
+                    .OrderByDescending(draft.UnitsOf).ThenByDescending(shard => PlanDraft.TieBreaker(shard.Shard, to)))
                 {
                     if (draft.IsPinned(from, shard)) { continue; }
                     if (IsAsSpread(draft, shard, from, to) && draft.TryAdd(PlacementReason.Balance, shard, to, from)) { return true; }
@@ -300,7 +300,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         {
             (ShardId Shard, NodeId To) best = led.Where(shard => leaders[shard.Shard] == from && !resting.Contains(shard.Shard))
                 .SelectMany(shard => AbleToLead(draft, shard).Where(node => node.Node != from && node.Load is { Pressure: < Refuses }).Select(node => (shard.Shard, node.Node)))
-                .OrderBy(pair => above[pair.Node]).ThenByDescending(static pair => PlanDraft.Chance(pair.Shard, pair.Node)).FirstOrDefault();
+                .OrderBy(pair => above[pair.Node]).ThenByDescending(static pair => PlanDraft.TieBreaker(pair.Shard, pair.Node)).FirstOrDefault();
             if (best.To == NodeId.None || above[from] - above[best.To] <= 2 * Whole) { continue; }
             steps.Add(new(best.Shard, from, best.To)); // At most one from each member per plan.
             above[from] -= Whole;

@@ -11,7 +11,7 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class PlacementReconciler(NodeCore node)
 {
-    private const int MostAtOnce = 32; // After an upgrade all groups have something to report.
+    private const int MaxAtOnce = 32; // After an upgrade all groups have something to report.
 
     // Groups whose members may differ from the desired or reported ones.
     private readonly SortedSet<ShardId> _noted = [];
@@ -27,7 +27,7 @@ internal sealed class PlacementReconciler(NodeCore node)
 
     // The ticks for which the keeper's group may lack a leader before this node transfers its leaderships. It grows
     // each time, because that group itself may be down, and then no other member knows more.
-    private long _patience;
+    private long _timeoutTicks;
 
     /// <summary>True if a read of the map has completed, or a report is ready to be proposed.</summary>
     public bool HasNews => _mayAct || _reports.Count > 0;
@@ -35,15 +35,15 @@ internal sealed class PlacementReconciler(NodeCore node)
     /// <summary>Compares the groups with the map once per heartbeat interval, or gives up their leadership.</summary>
     public void Tick()
     {
-        if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping || node.FindAny(node.Map.Keeper) is not { } meta) { return; }
-        if (meta.Peers.HearsLeader || _heardTick == 0)
+        if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping || node.FindAny(node.Map.Keeper) is not { } keeper) { return; }
+        if (keeper.Peers.HearsLeader || _heardTick == 0)
         {
-            (_heardTick, _patience) = (node.Now, 5L * node.Config.Raft.ElectionTicks);
+            (_heardTick, _timeoutTicks) = (node.Now, 5L * node.Config.Raft.ElectionTicks);
         }
 
-        bool isCutOff = node.Now - _heardTick > _patience;
-        if (isCutOff) { (_heardTick, _patience) = (node.Now, 4 * _patience); }
-        if (meta.IsTombstoned) { node.Control(LeaveAll); }
+        bool isCutOff = node.Now - _heardTick > _timeoutTicks;
+        if (isCutOff) { (_heardTick, _timeoutTicks) = (node.Now, 4 * _timeoutTicks); }
+        if (keeper.IsTombstoned) { node.Control(LeaveAll); }
         else if (isCutOff) { node.Control(HandAllOver); }
         else if (!_isAsking && (_noted.Count > 0 || !ReferenceEquals(node.Map, _seen))) { node.Control(Compare); }
     }
@@ -55,17 +55,17 @@ internal sealed class PlacementReconciler(NodeCore node)
     /// Proposes the confirmed reports, and the next changes if a linearizable read has confirmed the map. It needs a
     /// control turn.
     /// </summary>
-    public void Look()
+    public void Reconcile()
     {
-        Replica? meta = node.Find(node.Map.Keeper); // Null if this member was removed meanwhile.
+        Replica? keeper = node.Find(node.Map.Keeper); // Null if this member was removed meanwhile.
         foreach (PlacementChange.Report report in _reports)
         {
-            if (meta is null) { Told(report.Shard); }
-            else { meta.Propose(new HostRequest(_ => Told(report.Shard)) { Shard = meta.Shard, Command = HostCommand.ReportMembers(report) }); }
+            if (keeper is null) { EndReport(report.Shard); }
+            else { keeper.Propose(new HostRequest(_ => EndReport(report.Shard)) { Shard = keeper.Shard, Command = HostCommand.ReportMembers(report) }); }
         }
 
         _reports.Clear();
-        bool isHeard = _mayAct && meta is not null;
+        bool isHeard = _mayAct && keeper is not null;
         _mayAct = false;
         if (!isHeard) { return; }
         foreach ((Replica replica, Term term) in _asked)
@@ -73,7 +73,7 @@ internal sealed class PlacementReconciler(NodeCore node)
             // A replica that was elected since needs a new read, because the confirmed map may be older than its term.
             if (node.Find(replica.Shard) != replica || replica.Role != Role.Leader || replica.Term != term) { continue; }
             if (NextOf(replica) is { } change) { Follow(replica, change); }
-            else if (MayTell(replica)) { Confirm(replica); }
+            else if (MayReport(replica)) { Confirm(replica); }
         }
     }
 
@@ -103,9 +103,9 @@ internal sealed class PlacementReconciler(NodeCore node)
 
     private void Compare()
     {
-        if (_isAsking || _mayAct || node.Find(node.Map.Keeper) is not { } meta) { return; }
-        _asked = [.. Differing().Where(HasToDo).Take(MostAtOnce).Select(static replica => (replica, replica.Term))];
-        if (_asked.Count > 0) { Ask(meta); }
+        if (_isAsking || _mayAct || node.Find(node.Map.Keeper) is not { } keeper) { return; }
+        _asked = [.. Differing().Where(HasToDo).Take(MaxAtOnce).Select(static replica => (replica, replica.Term))];
+        if (_asked.Count > 0) { Ask(keeper); }
     }
 
     // Finds the groups that this node leads and whose members differ from the desired or reported ones. There are
@@ -126,14 +126,14 @@ internal sealed class PlacementReconciler(NodeCore node)
 
             // After a restart, a replica may be open before the map lists its shard again.
             if (map.WantedOf(shard) is not { IsDefault: false } wanted) { return shard == map.Keeper; }
-            if (GroupChange.IsDone(replica.Members.Placements, wanted) && IsTold(replica)) { return true; }
+            if (GroupChange.IsDone(replica.Members.Placements, wanted) && IsReported(replica)) { return true; }
             differing.Add(replica);
             return false;
         });
         return differing;
     }
 
-    private bool HasToDo(Replica replica) => NextOf(replica) is not null || MayTell(replica);
+    private bool HasToDo(Replica replica) => NextOf(replica) is not null || MayReport(replica);
 
     private IEnumerable<Replica> Led() =>
         node.Keyspaces.Shards.Prepend(ShardId.Cluster).Prepend(ShardId.First).Where(shard => shard != node.Map.Keeper)
@@ -147,10 +147,10 @@ internal sealed class PlacementReconciler(NodeCore node)
 
     // Two alternating leaders, one with a stale map, would add and remove the same replica forever. A linearizable read
     // of the keeper's group proves that this node's map is at least as new as the start of that read.
-    private void Ask(Replica meta)
+    private void Ask(Replica keeper)
     {
         _isAsking = true;
-        meta.Read(new Question(isDone => (_isAsking, _mayAct) = (false, _mayAct || isDone)) { Shard = meta.Shard });
+        keeper.Read(new Barrier(isDone => (_isAsking, _mayAct) = (false, _mayAct || isDone)) { Shard = keeper.Shard });
     }
 
     // A member that was reachable when the plan was made may have failed since, so the quorum is checked again.
@@ -167,13 +167,13 @@ internal sealed class PlacementReconciler(NodeCore node)
         || wanted.Any(other => other.Node == place && other.Replica != replica && other.Part != ReplicaPart.None);
 
     // True if the map has the current members, and lists no replica that has left.
-    private bool IsTold(Replica replica) => node.Map.Placements?.Find(replica.Shard) is not { } known
+    private bool IsReported(Replica replica) => node.Map.Placements?.Find(replica.Shard) is not { } known
         || (replica.Members.Placements.SequenceEqual(known.Members) && !ListsGone(known, replica));
 
     // A replica that has left is reported at once, because its node may be waiting to host a successor. Anything else
     // is reported when the group matches the map, or has made progress and now waits.
-    private bool MayTell(Replica replica) =>
-        !_reporting.Contains(replica.Shard) && replica.CanChangeMembers && !IsTold(replica) && node.Map.Placements?.Find(replica.Shard) is { } known
+    private bool MayReport(Replica replica) =>
+        !_reporting.Contains(replica.Shard) && replica.CanChangeMembers && !IsReported(replica) && node.Map.Placements?.Find(replica.Shard) is { } known
         && (ListsGone(known, replica) || GroupChange.IsDone(replica.Members.Placements, known.Wanted)
             || HasNewVotersAndWaits(known, replica)
             || replica.Volume?.NeedsPlanner(known, node.VolumeHost.IsAlive) == true);
@@ -194,19 +194,19 @@ internal sealed class PlacementReconciler(NodeCore node)
         if (node.Map.Placements?.Find(replica.Shard) is not { } known) { return; }
         ImmutableArray<Placement> members = replica.Members.Placements;
         _reporting.Add(replica.Shard);
-        replica.Read(new Question(Answered) { Shard = replica.Shard });
+        replica.Read(new Barrier(Answered) { Shard = replica.Shard });
 
         // This runs on the replica's loop.
         void Answered(bool isDone)
         {
             var report = new PlacementChange.Report(replica.Shard, known.WantedAt, members, replica.Applied);
             bool isConfirmed = isDone && replica.CanChangeMembers && replica.Members.Placements == members;
-            replica.Loop.Note(isConfirmed ? () => _reports.Add(report) : () => Told(replica.Shard));
+            replica.Loop.Note(isConfirmed ? () => _reports.Add(report) : () => EndReport(replica.Shard));
         }
     }
 
     // Ends a report, whether it succeeded or not. The shard is compared again.
-    private void Told(ShardId shard)
+    private void EndReport(ShardId shard)
     {
         _reporting.Remove(shard);
         _noted.Add(shard);
@@ -258,7 +258,7 @@ internal sealed class PlacementReconciler(NodeCore node)
         }
     }
 
-    private sealed class Question(Action<bool> answered) : ReadRequest
+    private sealed class Barrier(Action<bool> answered) : ReadRequest
     {
         public override void Complete(RequestOutcome outcome, IReadView? view)
         {

@@ -20,14 +20,14 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     private readonly SortedDictionary<ShardId, long> _splitAsked = []; // The age at each shard's last request.
     private readonly SplitSurveys _surveys = new(node, config);
     private readonly WritePaces _paces = new();
-    private readonly ReportedWriteRates _toldPaces = new();
+    private readonly ReportedWriteRates _reportedRates = new();
 
     // The inputs of the last empty plan.
     private (PlacementTable Table, ulong State) _quiet = (PlacementTable.Empty, 0);
-    private long _toldTick;
+    private long _reportedTick;
     private long _leadingSince;
     private long _nextTransfers; // The tick by which the reports show the outcome of the last transfers.
-    private int _underWay;
+    private int _inFlight;
     private bool _isDescribing;
     private bool _isReportingEncryption;
     private bool _isOutage;
@@ -58,7 +58,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         node.Moves.Tick(config.MoveBytesPerSecond, SecondTicks);
         if (node.Level < FeatureLevel.Copies || node.IsStopping || node.Map.Placements is not { } table) { return; }
         if (node.Now % node.Config.Raft.HeartbeatTicks == 0) { NoteHeard(); }
-        if (_toldTick == 0 || node.Now - _toldTick >= config.LoadTicks) { node.Control(TellLoad); }
+        if (_reportedTick == 0 || node.Now - _reportedTick >= config.LoadTicks) { node.Control(ReportLoad); }
         if (config.Encrypts && !table.Encryption.Includes(node.Config.Node)) { ReportEncryption(); }
         if (node.Now % config.PlanTicks != 0) { return; }
         Replica? keeper = node.Find(node.Map.Keeper);
@@ -89,11 +89,11 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     /// <returns>True if a membership change was proposed.</returns>
     public bool ShareVotes(Replica keeper, PlacementTable table, NodeId with, NodeId without)
     {
-        if (keeper.Members.Placements.Length <= ClusterVotes.Most && keeper.Members.Standbys.IsEmpty) { return false; }
+        if (keeper.Members.Placements.Length <= ClusterVotes.MaxVoters && keeper.Members.Standbys.IsEmpty) { return false; }
         if (node.Level < ClusterVotes.Level || !keeper.CanChangeMembers) { return false; }
         if (keeper.AppliedLevel < ClusterVotes.Level)
         {
-            keeper.TellLevel(); // An older build must stop first, or it would treat these full members as learners.
+            keeper.ProposeLevel(); // An older build must stop first, or it would treat these full members as learners.
             return false;
         }
 
@@ -117,21 +117,21 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         // While there are too many voters, those that are not caught up lose their vote first, however short their
         // absence. Three of seven may just have failed, and the other four are then needed.
         bool Stays(ReplicaId replica) =>
-            keeper.Membership.IsVoter(replica) && (keeper.Membership.Voters.Length <= ClusterVotes.Most
+            keeper.Membership.IsVoter(replica) && (keeper.Membership.Voters.Length <= ClusterVotes.MaxVoters
                 || replica == keeper.Id || keeper.Peers.IsCaughtUp(replica));
 
         // A member without traits in the map has never been up.
         bool IsFit(Placement member) =>
-            member.Node != without && table.Traits.ContainsKey(member.Node) && known.TryGetValue(member.Node, out NodeFacts? told) && told is { IsLost: false, Mode: MemberMode.Full } &&
-            (keeper.Membership.IsVoter(member.Replica) ? told.Silence < config.VoteAfter
-            : told is { IsHeard: true, Load: null or { Pressure: < PlacementPlan.Refuses } }
+            member.Node != without && table.Traits.ContainsKey(member.Node) && known.TryGetValue(member.Node, out NodeFacts? reported) && reported is { IsLost: false, Mode: MemberMode.Full } &&
+            (keeper.Membership.IsVoter(member.Replica) ? reported.Silence < config.VoteAfter
+            : reported is { IsHeard: true, Load: null or { Pressure: < PlacementPlan.Refuses } }
                 && keeper.Peers.IsCaughtUp(member.Replica));
     }
 
     /// <summary>Records a member's load report.</summary>
     public void Heard(NodeId from, NodeLoad load)
     {
-        _loads[from] = _toldPaces.Kept(load, node.Milliseconds);
+        _loads[from] = _reportedRates.Kept(load, node.Milliseconds);
         _heard[from] = node.Now;
         node.VolumeHost.Heard(from, load);
         node.Quotas.Heard(load);
@@ -145,12 +145,12 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         node.Now - _heard.GetValueOrDefault(member, node.Now) <= 3L * config.LoadTicks;
 
     /// <summary>Reports this member's load in the next tick, because it has changed abruptly.</summary>
-    public void ReportLoadSoon() => _toldTick = 0;
+    public void ReportLoadSoon() => _reportedTick = 0;
 
     /// <summary>Reports this member's load with the next frames, unless the next tick is to do so.</summary>
     public void ReportLoadNow()
     {
-        if (_toldTick != 0 && !node.IsStopping) { node.Control(TellLoad); }
+        if (_reportedTick != 0 && !node.IsStopping) { node.Control(ReportLoad); }
     }
 
     /// <summary>True if a member has last reported that it takes no writes.</summary>
@@ -203,17 +203,17 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         }
     }
 
-    private void TellLoad()
+    private void ReportLoad()
     {
-        _toldTick = node.Now;
+        _reportedTick = node.Now;
         Replica[] held = [.. node.Shards.Where(shard => shard != node.Map.Keeper).Select(node.Find).OfType<Replica>()];
         ShardStatus[] statuses = [.. held.Select(static replica => replica.Status())];
         foreach (Replica replica in held) { replica.ReportedContent = QuotaGate.ContentOf(replica); }
         _paces.Keep(held.Select(static replica => replica.Shard).ToHashSet());
-        _toldPaces.Forget(node.Milliseconds);
+        _reportedRates.Forget(node.Milliseconds);
 
         // An older release closes the connection on the optional parts.
-        bool tellsAll = node.Level >= FeatureLevel.ManyKeyspaces;
+        bool reportsAll = node.Level >= FeatureLevel.ManyKeyspaces;
         (long total, long free) = config.Space?.Invoke() ?? default;
         if (free < 0) { total = 0; } // The measurement failed, so the size is reported as unknown.
         bool refuses = node.DiskNearlyFull || node.DiskStalled;
@@ -222,8 +222,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
             refuses ? PlacementPlan.Refuses : statuses.Select(static status => status.WritePressure).DefaultIfEmpty().Max(),
             [.. held.Zip(statuses, Held)])
         {
-            Sent = tellsAll ? [.. held.SelectMany(static replica => replica.Sent)] : [],
-            Splits = node.Level >= FeatureLevel.AutomaticSplits ? _surveys.Look() : [],
+            Sent = reportsAll ? [.. held.SelectMany(static replica => replica.Sent)] : [],
+            Splits = node.Level >= FeatureLevel.AutomaticSplits ? _surveys.Update() : [],
         };
         Heard(node.Config.Node, load);
         node.Standby.ReportCopies();
@@ -234,7 +234,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
         HeldShard Held(Replica replica, ShardStatus now) => new(now.Shard, now.DiskBytes, now.Role == Role.Leader)
         {
-            WritePace = tellsAll ? _paces.Of(replica.Shard, replica.AppliedBytes, node.Milliseconds) : 0,
+            WritePace = reportsAll ? _paces.Of(replica.Shard, replica.AppliedBytes, node.Milliseconds) : 0,
             DeadBytes = node.Level >= FeatureLevel.FifthRelease ? now.DeadBytes : 0,
             Volume = replica.Volume?.Size,
             IsPinned = SpreadsLeaders && replica.HandOvers.IsPinned,
@@ -246,7 +246,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
     // A member that has just started may not have opened its ports, or may be about to crash again.
     private bool IsReadyToLead(Replica replica, ShardStatus now) => node.Now >= 2L * config.LoadTicks
-        && replica.IsRefilled && now.Commit.Value <= now.Applied.Value + ReplicaPeers.MaxMissingEntries;
+        && replica.IsRebuilt && now.Commit.Value <= now.Applied.Value + ReplicaPeers.MaxMissingEntries;
 
     private void Describe(PlacementTable table)
     {
@@ -254,11 +254,11 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         long disk = config.Space?.Invoke().Total ?? 0;
         long weight = config.Weight > 0 ? config.Weight : disk > 0 ? Math.Max(1, disk >> 30) : table.TraitsOf(self).Weight;
         MemberLabels labels = node.Level >= FeatureLevel.Labels ? config.Labels : default;
-        bool isTold = table.Traits.TryGetValue(self, out MemberTraits? known) && known.Zone == config.Zone &&
+        bool isReported = table.Traits.TryGetValue(self, out MemberTraits? known) && known.Zone == config.Zone &&
             known.Labels == labels &&
             // Some file systems report a size that fluctuates slightly.
             (config.Weight > 0 ? known.Weight == weight : 10 * Math.Abs(known.Weight - weight) <= known.Weight);
-        if (isTold || _isDescribing || node.Map.Members.All(member => member.Node != self) || node.Find(node.Map.Keeper) is not { } keeper) { return; }
+        if (isReported || _isDescribing || node.Map.Members.All(member => member.Node != self) || node.Find(node.Map.Keeper) is not { } keeper) { return; }
         _isDescribing = true;
         var described = new PlacementChange.Describe(self, config.Zone, weight) { Labels = labels };
         keeper.Propose(new HostRequest(_ => _isDescribing = false) { Shard = keeper.Shard, Command = HostCommand.Describe(described) });
@@ -301,7 +301,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     {
         ImmutableArray<NodeFacts> facts = Facts(table);
         ulong state = StateOf(facts);
-        if (_underWay > 0 || _quiet == (table, state) || facts.Any(static member => member is { IsHeard: true, Load: null })) { return; }
+        if (_inFlight > 0 || _quiet == (table, state) || facts.Any(static member => member is { IsHeard: true, Load: null })) { return; }
         foreach (ShardId rested in _resting.Where(shard => shard.Value <= node.Age).Select(static shard => shard.Key).ToArray()) { _resting.Remove(rested); }
         PlacementPlan plan = PlacementPlan.Make(table, facts, Limits, Resting, node.Keyspaces);
         if (plan.IsOutage && !_isOutage)
@@ -312,14 +312,14 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         }
 
         _isOutage = plan.IsOutage;
-        foreach (PlacementStep step in plan.Steps) { Ask(keeper, step); }
+        foreach (PlacementStep step in plan.Steps) { ProposeMove(keeper, step); }
         ImmutableArray<PlacementStep> standby = new StandbyPlan(table, facts, node.Keyspaces).Make(config.Limits);
-        foreach (PlacementStep step in standby) { Ask(keeper, step, isStandby: true); }
+        foreach (PlacementStep step in standby) { ProposeMove(keeper, step, isStandby: true); }
         foreach (LeaderStep step in node.Now >= _nextTransfers ? plan.Leaders : [])
         {
             if (SpreadsLeaders) { _nextTransfers = node.Now + config.LoadTicks + node.Config.Raft.ElectionTicks; }
             _resting[step.Shard] = node.Age + (SpreadsLeaders ? config.RestTicks / 3 : config.RestTicks);
-            Suppose(step);
+            AssumeTransferred(step);
             if (step.From == node.Config.Node) { LeadElsewhere(step.Shard, step.To); }
             else { PeerFrame.AddLeadElsewhere(node.FrameTo(step.From), step.Shard, step.To); }
         }
@@ -330,7 +330,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     // A shard rests after a request, so that one which is rejected again and again does not hold up the others.
     private void Split(PlacementTable table)
     {
-        if (_underWay > 0 || _loads.Values.All(static load => load.Splits.IsEmpty)) { return; }
+        if (_inFlight > 0 || _loads.Values.All(static load => load.Splits.IsEmpty)) { return; }
         foreach ((ShardId shard, long asked) in _splitAsked.ToArray())
         {
             if (node.Age - asked >= config.RestTicks) { _splitAsked.Remove(shard); }
@@ -339,10 +339,10 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         var report = new PlacementReport(table, Facts(table)) { Keyspaces = node.Keyspaces };
         if (SplitRules.Next(report, _splitAsked.Keys.ToHashSet()) is not { } split) { return; }
         _splitAsked[split.Shard] = node.Age;
-        _underWay++;
+        _inFlight++;
         node.ChangeMap(HostCommand.BeginSplit(new(split.Shard, split.Slot)), _ =>
         {
-            _underWay--;
+            _inFlight--;
             GroupSplit? begun = node.Keyspaces.Find(split.Shard)?.Splitting;
             if (begun?.Parent != split.Shard || begun.Child.Slots.First != split.Slot) { return; }
             bool isBySize = split.Reason == SplitReason.Size;
@@ -364,7 +364,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         });
 
     // Load reports are seconds apart. A transfer counts as done until the next one, or each plan would move more.
-    private void Suppose(LeaderStep step)
+    private void AssumeTransferred(LeaderStep step)
     {
         foreach ((NodeId member, bool leads) in new[] { (step.From, false), (step.To, true) })
         {
@@ -372,12 +372,12 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         }
     }
 
-    private void Ask(Replica keeper, PlacementStep step, bool isStandby = false)
+    private void ProposeMove(Replica keeper, PlacementStep step, bool isStandby = false)
     {
-        _underWay++;
+        _inFlight++;
         keeper.Propose(new HostRequest(outcome =>
         {
-            _underWay--;
+            _inFlight--;
             if (outcome == RequestOutcome.Done) { node.Report(step.Shard, "copy-moves", $"reason={step.Reason.ToString().ToLowerInvariant()} to={step.To.Value:x} from={step.From.Value:x} bytes={step.Bytes}"); }
         })
         {
@@ -392,10 +392,10 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         ulong state = 1;
         foreach (NodeFacts member in facts)
         {
-            ulong told = (member.IsHeard ? 1UL : 0) | (member.IsLost ? 2UL : 0) | ((ulong)member.Mode << 2) | (member.Load is null ? 16UL : 0);
-            state = unchecked((state * 31) + told);
+            ulong reported = (member.IsHeard ? 1UL : 0) | (member.IsLost ? 2UL : 0) | ((ulong)member.Mode << 2) | (member.Load is null ? 16UL : 0);
+            state = unchecked((state * 31) + reported);
             if (!SpreadsLeaders || member.Load is not { } load) { continue; }
-            state = unchecked((state * 31) + (load.Pressure > config.Limits.MostPressure ? 1UL : 0));
+            state = unchecked((state * 31) + (load.Pressure > config.Limits.MaxPressure ? 1UL : 0));
             foreach (HeldShard held in load.Shards)
             {
                 state = unchecked((state * 67) + (held with { RecentRate = 0 }).State);
@@ -406,6 +406,6 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         int full = facts.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving });
         bool hasChoice = node.Map.Placements!.IsChosen || node.Map.Placements.SpreadsStandby
             || node.Map.Placements.Serving.All.Any(shard => shard.Wanted.Length < full);
-        return hasChoice ? unchecked((state * 31) + (ulong)_toldTick) : state;
+        return hasChoice ? unchecked((state * 31) + (ulong)_reportedTick) : state;
     }
 }

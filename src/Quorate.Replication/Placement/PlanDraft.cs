@@ -71,7 +71,7 @@ internal sealed class PlanDraft
     public IEnumerable<NodeFacts> Nodes => _nodes.Values.Select(static node => node.Facts);
 
     /// <summary>True if the plan has reached its maximum number of steps.</summary>
-    public bool IsFull => _steps.Count >= _limits.MostSteps;
+    public bool IsFull => _steps.Count >= _limits.MaxSteps;
 
     /// <summary>The labels of the shards, in order. The empty label stands for those that are not tied.</summary>
     public IEnumerable<string> Labels =>
@@ -112,7 +112,7 @@ internal sealed class PlanDraft
     public bool IsSettled(ShardPlacements shard) => !_touched.Contains(shard.Shard) && shard.Wanted.SequenceEqual(shard.Members);
 
     /// <summary>True if a replica may be replaced: the group is settled, or waits only for lost members.</summary>
-    public bool IsMendable(ShardPlacements shard)
+    public bool IsRepairable(ShardPlacements shard)
     {
         if (_touched.Contains(shard.Shard) || shard.Members.IsEmpty) { return false; }
         if (Sites.ApplyTo(shard) && !shard.Members.Any(member => IsThere(member.Node))) { return false; }
@@ -179,7 +179,7 @@ internal sealed class PlanDraft
         return _nodes.Values.Where(node => node.Facts.Has(label) && MayGet(node, shard, percent))
             .OrderBy(node => zones.Excess([.. holders, node.Facts.Node], shard.Copies + neighbors.Length))
             .ThenBy(node => LoadWith(node.Facts.Node, units, shard.Label))
-            .ThenByDescending(node => Chance(shard.Shard, node.Facts.Node))
+            .ThenByDescending(node => TieBreaker(shard.Shard, node.Facts.Node))
             .Select(static node => node.Facts.Node).FirstOrDefault(NodeId.None);
     }
 
@@ -219,7 +219,7 @@ internal sealed class PlanDraft
     public int PercentOf(NodeId node) => _nodes[node].PercentWith(0);
 
     /// <summary>A deterministic hash of a shard and a node, which breaks ties alike on every member.</summary>
-    public static ulong Chance(ShardId shard, NodeId node)
+    public static ulong TieBreaker(ShardId shard, NodeId node)
     {
         unchecked
         {
@@ -245,7 +245,7 @@ internal sealed class PlanDraft
         IsFree(node.In, node.BytesIn, SizeOf(shard)) && CanHold(node, shard, percent);
 
     private bool CanHold(NodeDraft node, ShardPlacements shard, int percent) =>
-        node.Facts is { IsVoter: true, IsHeard: true, IsLost: false, Mode: MemberMode.Full, Load: { } load } && load.Pressure <= _limits.MostPressure &&
+        node.Facts is { IsVoter: true, IsHeard: true, IsLost: false, Mode: MemberMode.Full, Load: { } load } && load.Pressure <= _limits.MaxPressure &&
         shard.Wanted.All(placement => placement.Node != node.Facts.Node) && Sites.Allow(node.Facts.Node, shard) &&
         node.PercentWith(SizeOf(shard)) <= percent;
 
@@ -258,9 +258,9 @@ internal sealed class PlanDraft
     private sealed class NodeDraft(NodeFacts facts)
     {
         // A new replica of a volume reports its full size while it still fetches its files.
-        private readonly Int128 _used = facts.Load is not { } told ? 0 : Int128.Max(
-            told.TotalBytes - told.FreeBytes,
-            told.Shards.Aggregate(Int128.Zero, static (sum, held) => held.Volume is null ? sum : sum + held.Bytes));
+        private readonly Int128 _used = facts.Load is not { } reported ? 0 : Int128.Max(
+            reported.TotalBytes - reported.FreeBytes,
+            reported.Shards.Aggregate(Int128.Zero, static (sum, held) => held.Volume is null ? sum : sum + held.Bytes));
 
         private readonly Dictionary<string, long> _units = new(StringComparer.Ordinal); // By the label of the shards.
 

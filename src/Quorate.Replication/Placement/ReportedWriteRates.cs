@@ -10,7 +10,7 @@ internal sealed class ReportedWriteRates
 {
     private const long KeptFor = 600_000; // Milliseconds: twice what WritePaces smooths over.
 
-    private readonly Dictionary<ShardId, (long Pace, long Until)> _told = [];
+    private readonly Dictionary<ShardId, (long Pace, long Until)> _reported = [];
 
     /// <summary>Returns a load report with each write rate raised to the remembered one.</summary>
     /// <param name="load">The report as it was received.</param>
@@ -20,14 +20,14 @@ internal sealed class ReportedWriteRates
     /// <summary>Drops the rates that have expired, because their shards may be gone.</summary>
     public void Forget(long milliseconds)
     {
-        foreach (ShardId old in _told.Where(told => told.Value.Until <= milliseconds).Select(static told => told.Key).ToArray()) { _told.Remove(old); }
+        foreach (ShardId old in _reported.Where(reported => reported.Value.Until <= milliseconds).Select(static reported => reported.Key).ToArray()) { _reported.Remove(old); }
     }
 
     private long Kept(HeldShard held, long milliseconds)
     {
-        (long pace, long until) = _told.GetValueOrDefault(held.Shard);
+        (long pace, long until) = _reported.GetValueOrDefault(held.Shard);
         if (held.WritePace < pace && milliseconds < until) { return pace; }
-        if (held.WritePace > 0) { _told[held.Shard] = (held.WritePace, milliseconds + KeptFor); }
+        if (held.WritePace > 0) { _reported[held.Shard] = (held.WritePace, milliseconds + KeptFor); }
         return held.WritePace;
     }
 }

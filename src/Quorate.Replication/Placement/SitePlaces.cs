@@ -44,7 +44,7 @@ public static class SitePlaces
             .ThenBy(member => draft.PercentOf(member.Node) > report.Limits.ReceivePercent)
             .ThenBy(member => Excess([.. region.Length > 0 ? own : used.Distinct(), member.Node]))
             .ThenBy(member => draft.LoadWith(member.Node, report.Limits.BytesOfCopy, label))
-            .ThenByDescending(member => PlanDraft.Chance(report.Keyspaces.Next, member.Node))
+            .ThenByDescending(member => PlanDraft.TieBreaker(report.Keyspaces.Next, member.Node))
             .FirstOrDefault();
 
         int Excess(NodeId[] neighbors) => draft.ZonesOf(label).Excess(neighbors, neighbors.Length);

@@ -18,7 +18,7 @@ internal sealed class SplitSurveys(NodeCore node, PlacementConfig config)
     private bool _isSurveying;
 
     /// <summary>Updates the measurements, and returns the current proposals.</summary>
-    public ImmutableArray<SplitProposal> Look()
+    public ImmutableArray<SplitProposal> Update()
     {
         foreach (Watch old in _watches.Values.Where(watch => !IsCurrent(watch)).ToArray())
         {

@@ -49,7 +49,7 @@ public static class VolumePlaces
             .ThenBy(member => zones.Excess([.. chosen.Select(static other => other.Node), member.Node], copies))
             .ThenBy(member => Math.Max(draft.PercentOf(member.Node), report.Limits.ReceivePercent))
             .ThenBy(member => draft.LoadWith(member.Node, report.Limits.BytesOfCopy, label))
-            .ThenByDescending(member => PlanDraft.Chance(volume, member.Node))
+            .ThenByDescending(member => PlanDraft.TieBreaker(volume, member.Node))
             .FirstOrDefault();
     }
 

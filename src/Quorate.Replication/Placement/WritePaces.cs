@@ -10,13 +10,13 @@ namespace Quorate.Replication;
 internal sealed class WritePaces
 {
     /// <summary>The cap on a reported rate, in bytes per second. No disk is faster.</summary>
-    public const long Most = 1L << 40;
+    public const long MaxRate = 1L << 40;
 
-    private const long Least = 4096; // A lower rate is reported as 0.
+    private const long MinRate = 4096; // A lower rate is reported as 0.
     private const long SmoothedOver = 300; // Seconds.
     private const long RecentMilliseconds = 20_000;
 
-    private readonly Dictionary<ShardId, (long Written, long Milliseconds, long Pace, long Told)> _known = [];
+    private readonly Dictionary<ShardId, (long Written, long Milliseconds, long Pace, long Reported)> _known = [];
     private readonly Dictionary<ShardId, long> _recent = [];
 
     /// <summary>The rate at the last count. It is not rounded, and follows the load within a minute.</summary>
@@ -28,22 +28,22 @@ internal sealed class WritePaces
     /// <param name="milliseconds">The time on a monotonic clock.</param>
     public long Of(ShardId shard, long written, long milliseconds)
     {
-        (long before, long since, long pace, long told) = _known.GetValueOrDefault(shard, (written, milliseconds, 0, 0));
+        (long before, long since, long pace, long reported) = _known.GetValueOrDefault(shard, (written, milliseconds, 0, 0));
         long passed = milliseconds - since;
         if (passed > 0)
         {
             // The counter falls if another replica has replaced the sampled one.
-            long now = (long)Int128.Min((Int128)Math.Max(0, written - before) * 1000 / passed, Most);
+            long now = (long)Int128.Min((Int128)Math.Max(0, written - before) * 1000 / passed, MaxRate);
             pace += (long)((Int128)(now - pace) * passed / (passed + (SmoothedOver * 1000)));
             long recent = RecentOf(shard);
             _recent[shard] = recent + (long)((Int128)(now - recent) * passed / (passed + RecentMilliseconds));
         }
 
         // Hysteresis keeps a rate near a power of two from flapping.
-        if (4 * pace < 3 * told) { told = 0; }
-        if (pace >= Math.Max(3 * told, Least)) { told = 1L << BitOperations.Log2((ulong)pace); }
-        _known[shard] = (written, milliseconds, pace, told);
-        return told;
+        if (4 * pace < 3 * reported) { reported = 0; }
+        if (pace >= Math.Max(3 * reported, MinRate)) { reported = 1L << BitOperations.Log2((ulong)pace); }
+        _known[shard] = (written, milliseconds, pace, reported);
+        return reported;
     }
 
     /// <summary>Drops the samples of all shards except these.</summary>

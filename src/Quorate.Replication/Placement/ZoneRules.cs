@@ -10,7 +10,7 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class ZoneRules
 {
-    private const int MostAtLevel = 8; // The radix of the score. Each level's excess is capped below it.
+    private const int Radix = 8; // The radix of the score. Each level's excess is capped below it.
 
     private readonly Dictionary<NodeId, int[]> _zones = []; // The id of each node's zone at each level.
     private readonly int[] _counts; // The number of zones at each level.
@@ -50,7 +50,7 @@ internal sealed class ZoneRules
         int excess = 0;
         for (int level = 0; level < _counts.Length; level++)
         {
-            int most = (copies + _counts[level] - 1) / Math.Max(1, _counts[level]);
+            int quota = (copies + _counts[level] - 1) / Math.Max(1, _counts[level]);
             int tooMany = 0;
             foreach (NodeId holder in holders)
             {
@@ -63,10 +63,10 @@ internal sealed class ZoneRules
                     if (_zones.TryGetValue(other, out int[]? others) && others[level] == zones[level]) { before++; }
                 }
 
-                if (before >= most) { tooMany++; }
+                if (before >= quota) { tooMany++; }
             }
 
-            excess = (excess * MostAtLevel) + Math.Min(tooMany, MostAtLevel - 1);
+            excess = (excess * Radix) + Math.Min(tooMany, Radix - 1);
         }
 
         return excess;

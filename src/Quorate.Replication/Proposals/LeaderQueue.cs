@@ -14,7 +14,7 @@ namespace Quorate.Replication;
 /// </remarks>
 internal sealed class LeaderQueue(
     ShardLoop loop, Replica replica, RaftCore raft, IStateMachine machine, ProposalQueue proposals, OrderGate order,
-    WriteThrottle throttle, ReplicaClock clock, PayloadRoom payloads)
+    WriteThrottle throttle, ReplicaClock clock, PayloadArena payloads)
 {
     /// <summary>The size above which a command counts as large.</summary>
     public const int MaxSmallBytes = 64 * 1024;

@@ -206,15 +206,15 @@ internal sealed class ProposalQueue
     }
 
     /// <summary>Ends all requests, because the replica closes.</summary>
-    /// <param name="goesOn">True if the shard lives on, so that other members can take the commands over.</param>
-    public void Close(bool goesOn)
+    /// <param name="continues">True if the shard lives on, so that other members can take the commands over.</param>
+    public void Close(bool continues)
     {
         while (_pending.Oldest is { } request)
         {
             QueuedCommand command = NamedCommand(request);
             Remove(request);
             var identity = new CommandIdentity(command.Session, command.Sequence, command.FirstIndex, _loop.Level);
-            if (goesOn && request.TryGoOn(identity, request.WasSent))
+            if (continues && request.TryGoOn(identity, request.WasSent))
             {
                 Probes.WentOn.Hit();
                 continue;

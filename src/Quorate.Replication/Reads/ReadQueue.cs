@@ -10,9 +10,9 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, ReplicaClock clock)
 {
-    private const int PatienceMilliseconds = 50;
+    private const int SessionWaitMilliseconds = 50;
 
-    private readonly List<ReadRequest> _patientReads = [];
+    private readonly List<ReadRequest> _sessionReads = [];
     private readonly List<ReadRound> _rounds = [];
     private ReadRound _nextRound = new();
     private ReadRound? _spareRound; // An empty round, kept for reuse.
@@ -31,7 +31,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     public ulong LastContext { get; private set; } = loop.Session;
 
     /// <summary>True if no read waits.</summary>
-    public bool IsIdle => NewReads.Count + _rounds.Count + _patientReads.Count == 0;
+    public bool IsIdle => NewReads.Count + _rounds.Count + _sessionReads.Count == 0;
 
     private List<ReadRequest> NewReads => _nextRound.Requests;
 
@@ -111,7 +111,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     public void Serve()
     {
         if (replica.IsHalted) { return; }
-        ServePatientReads();
+        ServeSessionReads();
         LogIndex applied = replica.Engine.Applied.Index;
         for (int i = 0; i < _rounds.Count;)
         {
@@ -151,7 +151,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         if (isLate || replica.Buggify("ask-again")) { Retry(); }
         foreach (ReadRound round in _rounds) { FailLate(round.Requests); }
         _rounds.RemoveAll(round => round.Requests.Count == 0);
-        TickPatientReads();
+        TickSessionReads();
         FailLate(NewReads);
     }
 
@@ -186,8 +186,8 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     {
         foreach (ReadRound round in _rounds) { NewReads.AddRange(round.Requests); }
         _rounds.Clear();
-        NewReads.AddRange(_patientReads);
-        _patientReads.Clear();
+        NewReads.AddRange(_sessionReads);
+        _sessionReads.Clear();
         foreach (ReadRequest request in NewReads) { request.Complete(outcome, null); }
         NewReads.Clear();
         _waitingReads = 0;
@@ -198,20 +198,20 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     {
         if (request.Level.Kind != ReadKind.Session || replica.IsHalted || replica.IsBlank) { return false; }
         if (replica.IsBehindRestore) { return false; }
-        if (!request.Level.Seen!.Tells(replica.Shard, loop.Keyspaces, out _)) { return false; }
-        request.PatientTick = loop.Now + Math.Max(1, PatienceMilliseconds / loop.Config.TickMilliseconds);
-        _patientReads.Add(request);
+        if (!request.Level.Seen!.TryGetPosition(replica.Shard, loop.Keyspaces, out _)) { return false; }
+        request.FallbackTick = loop.Now + Math.Max(1, SessionWaitMilliseconds / loop.Config.TickMilliseconds);
+        _sessionReads.Add(request);
         _waitingReads++;
-        ServePatientReads();
+        ServeSessionReads();
         replica.MarkDirty();
         return true;
     }
 
-    private void ServePatientReads()
+    private void ServeSessionReads()
     {
-        if (_patientReads.Count == 0 || replica.IsHalted || replica.IsBlank) { return; }
+        if (_sessionReads.Count == 0 || replica.IsHalted || replica.IsBlank) { return; }
         using IReadView view = replica.Engine.OpenReadView();
-        _waitingReads -= _patientReads.RemoveAll(request =>
+        _waitingReads -= _sessionReads.RemoveAll(request =>
         {
             if (!HasSeen(request, view)) { return false; }
             request.Clock = clock.Estimate;
@@ -234,13 +234,13 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     }
 
     // Session reads that have waited long enough fall back to ReadIndex. The list is ordered by that deadline.
-    private void TickPatientReads()
+    private void TickSessionReads()
     {
         int late = 0;
-        while (late < _patientReads.Count && _patientReads[late].PatientTick <= loop.Now) { late++; }
+        while (late < _sessionReads.Count && _sessionReads[late].FallbackTick <= loop.Now) { late++; }
         if (late == 0) { return; }
-        NewReads.AddRange(_patientReads[..late]);
-        _patientReads.RemoveRange(0, late);
+        NewReads.AddRange(_sessionReads[..late]);
+        _sessionReads.RemoveRange(0, late);
     }
 
     private sealed class ReadRound

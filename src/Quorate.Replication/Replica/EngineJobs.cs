@@ -66,7 +66,7 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
         bool isAvoided = replica.Engine.TryAvoid(damage);
         if (loop.View.HasPeers)
         {
-            loop.FoundDamage(replica, damage, canGoOn: true);
+            loop.FoundDamage(replica, damage, canContinue: true);
             return;
         }
 

@@ -23,7 +23,7 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
     private LogIndex _lastHuge;
 
     /// <summary>The memory of the payloads of the entries that this replica proposes.</summary>
-    public PayloadRoom Payloads { get; } = new(loop.SparePieces, MaxStepBytes(loop.Config));
+    public PayloadArena Payloads { get; } = new(loop.ChunkPool, MaxStepBytes(loop.Config));
 
     // A log holds up to one step of entries and one chunk of payloads that no flush frees. When hundreds of replicas
     // share little memory, both must shrink with each replica's share.
@@ -35,7 +35,7 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
     {
         _markBytes += EntryOverhead + entry.Payload.Length;
         if (entry.Payload.Length > _flushBytes / 3) { _lastHuge = entry.Index; }
-        int step = Payloads.MaxNewPieceBytes = StepBytes;
+        int step = Payloads.MaxNewChunkBytes = StepBytes;
         if (_markBytes < step) { return; }
         _marks.Enqueue((entry.Index, _markBytes));
         (_markedBytes, _markBytes) = (_markedBytes + _markBytes, 0);

@@ -25,10 +25,10 @@ internal sealed partial class Replica
     /// <summary>Prefetches the data that the newly appended entries will read when they are applied.</summary>
     public void PrefetchFor()
     {
-        if (IsHalted) { _foreseen.Clear(); } // A halted replica applies nothing, and must not read corrupt data.
-        if (_steps.IsActive) { _foreseen.Clear(); } // The machine is in the middle of a command.
+        if (IsHalted) { _toPrefetch.Clear(); } // A halted replica applies nothing, and must not read corrupt data.
+        if (_steps.IsActive) { _toPrefetch.Clear(); } // The machine is in the middle of a command.
         long end = _engine.Prefetches + MaxPrefetches;
-        foreach (LogEntry entry in _foreseen)
+        foreach (LogEntry entry in _toPrefetch)
         {
             var reader = new EntryPayload.Reader(entry.Payload.Span);
             while (_engine.Prefetches < end && reader.TryNext(out _, out _, out _, out ReadOnlySpan<byte> command))
@@ -37,7 +37,7 @@ internal sealed partial class Replica
             }
         }
 
-        _foreseen.Clear();
+        _toPrefetch.Clear();
     }
 
     /// <summary>Applies committed entries until the byte or time budget is spent, or none is left.</summary>
@@ -113,7 +113,7 @@ internal sealed partial class Replica
         }
 
         if (position != default) { Publish(position); }
-        if (_engine.Applied.Index - LogIndex.Max(_engine.Flushed.Index, _flushAskedFor) > Config.FlushEntries || _isFlushWanted || Buggify("flush-early")) { RequestFlush(); }
+        if (_engine.Applied.Index - LogIndex.Max(_engine.Flushed.Index, _flushRequestedAt) > Config.FlushEntries || _isFlushWanted || Buggify("flush-early")) { RequestFlush(); }
         FlushForLog();
         _isFlushWanted = false;
         if (Buggify("compact-all")) { _engine.RequestCompaction(); }
@@ -145,8 +145,8 @@ internal sealed partial class Replica
     /// <summary>Requests a flush of all applied entries, unless a requested flush is still pending.</summary>
     public void RequestFlush()
     {
-        if (_flushAskedFor > _engine.Flushed.Index) { return; }
-        _flushAskedFor = _engine.Applied.Index;
+        if (_flushRequestedAt > _engine.Flushed.Index) { return; }
+        _flushRequestedAt = _engine.Applied.Index;
         _engine.RequestFlush();
         _jobs.Start();
     }

@@ -6,7 +6,7 @@ namespace Quorate.Replication;
 internal sealed partial class Replica
 {
     private ClusterRecordsPlace _records = null!; // Set whenever the store is opened or replaced.
-    private bool _isMoveAsked;
+    private bool _isStepInFlight;
 
     /// <summary>Where the records are, as far as this group knows.</summary>
     public ClusterRecordsPlace ClusterRecords => _records;
@@ -21,11 +21,11 @@ internal sealed partial class Replica
     public bool HoldsReplies => _firstShard.AwaitsRemoval || _firstShard.AwaitsPromotion();
 
     /// <summary>Proposes a step of a move or split, unless one is in flight. The state shows its outcome.</summary>
-    public void AskToMove(ReadOnlyMemory<byte> step)
+    public void ProposeStep(ReadOnlyMemory<byte> step)
     {
-        if (_isMoveAsked) { return; }
-        _isMoveAsked = true;
-        Propose(new HostRequest(_ => _isMoveAsked = false) { Shard = Shard, Command = step });
+        if (_isStepInFlight) { return; }
+        _isStepInFlight = true;
+        Propose(new HostRequest(_ => _isStepInFlight = false) { Shard = Shard, Command = step });
     }
 
     private bool IsKeptElsewhere(ReadOnlySpan<byte> command) =>

@@ -33,7 +33,7 @@ internal sealed partial class Replica
     public bool IsBlank { get; private set; }
 
     /// <summary>False during a repair, when the replica may be behind its earlier state.</summary>
-    public bool IsMended => _quarantine.Mark is null;
+    public bool IsRepaired => _quarantine.Mark is null;
 
     /// <summary>The highest generation number that is in use or reserved for a snapshot.</summary>
     public int LastGeneration => _snapshots.LastGeneration;
@@ -45,19 +45,19 @@ internal sealed partial class Replica
     public LogPosition Promises => _raft.Promises;
 
     /// <summary>True if the state is intact, and the log has reached all that the replica acknowledged.</summary>
-    public bool IsRefilled => !IsBlank && Damage is null && _raft.HoldsWhatItPromised;
+    public bool IsRebuilt => !IsBlank && Damage is null && _raft.HoldsWhatItPromised;
 
     /// <summary>True if the file belongs to the state that is in use.</summary>
     public bool Uses(string path) =>
         path.StartsWith(ReplicaStore.Generation(Directory, _generation) + "/", StringComparison.Ordinal);
 
     /// <summary>Records that the files are corrupt; see <see cref="ShardLoop.FoundDamage"/>.</summary>
-    public void NoteDamage(CorruptFileException damage, bool canGoOn)
+    public void NoteDamage(CorruptFileException damage, bool canContinue)
     {
         if (Damage is null) { _raft.AskToBeSpared(_loop.NextStream()); }
         Damage ??= damage;
         MarkDirty();
-        if (canGoOn || IsHalted) { return; }
+        if (canContinue || IsHalted) { return; }
         IsHalted = true;
         AbandonCommand();
         _check.EndHash();

@@ -22,7 +22,7 @@ internal sealed partial class Replica
     private readonly IStateMachine _machine;
     private readonly IClusterMachine? _cluster; // The same object as _machine, if it implements this interface.
     private readonly Queue<LogEntry> _committed = [];
-    private readonly List<LogEntry> _foreseen = []; // Appended entries whose data is yet to be prefetched.
+    private readonly List<LogEntry> _toPrefetch = []; // Appended entries whose data is yet to be prefetched.
     private readonly ByteWriter _scratch = new();
     private readonly RaftCore _raft;
     private readonly LogRetention _log;
@@ -49,7 +49,7 @@ internal sealed partial class Replica
     private StorageEngine _engine;
     private int _generation;
     private LogPosition? _resetLogAt;
-    private LogIndex _flushAskedFor;
+    private LogIndex _flushRequestedAt;
     private bool _isDiscarded;
     private bool _isHeartbeatDue; // The next heartbeats are periodic ones, and go in urgent frames.
     private long _forgottenBefore;
@@ -270,7 +270,7 @@ internal sealed partial class Replica
     public bool HasWork => !(
         _admission.IsIdle && _proposals.IsIdle && _queue.IsIdle && _reads.IsIdle && _snapshots.IsIdle &&
         _committed.Count == 0 && HandOvers.IsIdle && !_replies.HasHeld && !_clock.WantsEntry &&
-        !_throttle.IsSlowed && _check.IsIdle && Damage is null && IsMended && !_jobs.IsPostponed);
+        !_throttle.IsSlowed && _check.IsIdle && Damage is null && IsRepaired && !_jobs.IsPostponed);
 
     /// <summary>True if the replica needs no ticks, so that it may sleep.</summary>
     public bool IsIdle => !HasWork && _machine.NextDeadline is null && !_check.IsDue;
@@ -285,10 +285,10 @@ internal sealed partial class Replica
     public bool HasMemoryToRelease => !_isDiscarded && !IsTombstoned && _engine.UnflushedBytes + LogBytes > 0;
 
     /// <summary>False while a snapshot transfer needs the entries that a flush would release.</summary>
-    public bool FlushShortensLog => _engine.Flushed.Index < _snapshots.LastToForget;
+    public bool FlushShortensLog => _engine.Flushed.Index < _snapshots.LastDroppable;
 
     /// <summary>True while a requested flush is in progress.</summary>
-    public bool IsFlushing => !_isDiscarded && !_jobs.IsPostponed && _flushAskedFor > _engine.Flushed.Index;
+    public bool IsFlushing => !_isDiscarded && !_jobs.IsPostponed && _flushRequestedAt > _engine.Flushed.Index;
 
     /// <inheritdoc cref="ReadQueue.LastRound"/>
     public ReadProof? LastRound => _reads.LastRound;
@@ -340,7 +340,7 @@ internal sealed partial class Replica
     public HandOverQueue HandOvers { get; }
 
     /// <summary>Proposes an entry with the current feature level. An older build stops at that entry.</summary>
-    public void TellLevel()
+    public void ProposeLevel()
     {
         _clock.WantsEntry = true;
         MarkDirty();
@@ -364,7 +364,7 @@ internal sealed partial class Replica
     public void SnapshotProgressed(in SnapshotProgress progress) => _snapshots.Progressed(progress);
 
     /// <inheritdoc cref="ReplicaCheck.Judge()"/>
-    public CorruptFileException? JudgeByCheck() => _check.Judge();
+    public CorruptFileException? FindDivergence() => _check.Judge();
 
     public void Step(RaftMessage message, NodeId from)
     {
@@ -413,7 +413,7 @@ internal sealed partial class Replica
         Gate.Tick();
         _proposals.Tick();
         _reads.Tick();
-        if (_snapshots.TryEndCatchUp()) { ForgetLog(); } // The next flush may be far away.
+        if (_snapshots.TryEndCatchUp()) { CompactLog(); } // The next flush may be far away.
         _snapshots.Tick();
         _clock.Tick(isStopped: _admission.HasNoRoom || IsHalted, _raft.Commit);
         _throttle.Tick();
@@ -457,7 +457,7 @@ internal sealed partial class Replica
             {
                 batch.AddEntry(Shard, entry);
                 NoteAppended(entry);
-                if (_engine.ReadsDisk && entry.Kind == EntryKind.Command) { _foreseen.Add(entry); }
+                if (_engine.ReadsDisk && entry.Kind == EntryKind.Command) { _toPrefetch.Add(entry); }
             }
 
             if (_logLevel > levelBefore) { RaiseLevel(); }
@@ -591,7 +591,7 @@ internal sealed partial class Replica
         IsTombstoned = true;
         _isDiscarded = true;
         _committed.Clear();
-        _foreseen.Clear(); // It may still wait in the apply queue, and its engine is freed now.
+        _toPrefetch.Clear(); // It may still wait in the apply queue, and its engine is freed now.
         _snapshots.AbandonReceiver();
         Close();
     }
@@ -610,7 +610,7 @@ internal sealed partial class Replica
         EndWork();
         _loop.Report(Shard, "replica-removed", $"replica={Id}");
         _loop.HasLeft(this);
-        Entomb();
+        WriteTombstone();
     }
 
     // Completes all pending requests. If the shard still exists, other members take over its commands.
@@ -619,16 +619,16 @@ internal sealed partial class Replica
         AbandonCommand();
         _replies.Close();
         _admission.AdmitAllHeld();
-        bool goesOn = IsTombstoned && !_loop.View.IsStopping && _loop.GoesOnElsewhere(Shard);
-        _proposals.Close(goesOn);
+        bool continues = IsTombstoned && !_loop.View.IsStopping && _loop.ContinuesElsewhere(Shard);
+        _proposals.Close(continues);
         HandOvers.Close();
-        _reads.Close(goesOn ? RequestOutcome.NoShard : RequestOutcome.Stopping);
+        _reads.Close(continues ? RequestOutcome.NoShard : RequestOutcome.Stopping);
         _snapshots.Close();
         _check.EndHash();
         _machine.Rest();
     }
 
-    private void Entomb()
+    private void WriteTombstone()
     {
         if (_engine.Flushed.Index == _engine.Applied.Index) { Log.Open.Records.AddTombstone(Shard, Id); }
         else { RequestFlush(); }
@@ -747,22 +747,22 @@ internal sealed partial class Replica
     {
         if (IsTombstoned)
         {
-            Entomb();
+            WriteTombstone();
             return;
         }
 
         Log.Open.Records.AddRelease(Shard, _engine.Flushed);
-        ForgetLog();
+        CompactLog();
         FlushForLog();
         Splits.OfferHalf();
         if (!IsAsleep) { MarkDirty(); }
     }
 
     /// <summary>Drops the flushed entries of the log, except for a tail for slow followers.</summary>
-    public void ForgetLog()
+    public void CompactLog()
     {
         long retained = Members.Places.Count > 1 ? _loop.WriteMemory.RetainBytes : 0;
         if (Buggify("forget-log")) { retained = int.MinValue; }
-        _log.Trim(LogIndex.Min(_engine.Flushed.Index, _snapshots.LastToForget), retained);
+        _log.Trim(LogIndex.Min(_engine.Flushed.Index, _snapshots.LastDroppable), retained);
     }
 }

@@ -164,7 +164,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
     public void Tick()
     {
         if (replica.IsBlank || replica.IsHalted) { return; }
-        if (_hashing is { IsOut: false }) { HashNextSlice(_hashing); }
+        if (_hashing is { IsRunning: false }) { HashNextSlice(_hashing); }
         if (loop.Now % loop.Config.Raft.HeartbeatTicks != 0 || replica.Leader.IsNone) { return; }
         SendReport();
         if (_wantsFirstCheck || IsDue) { AskForCheck(); }
@@ -172,7 +172,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
 
     private void HashNextSlice(Hashing hashing)
     {
-        hashing.IsOut = true;
+        hashing.IsRunning = true;
         replica.Run(new FileJob(
             $"{replica.Shard} check",
             () => hashing.Step(loop.Config.CheckSliceBytes),
@@ -194,7 +194,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
 
     private void Hashed(Hashing hashing, Exception? failure)
     {
-        hashing.IsOut = false;
+        hashing.IsRunning = false;
         if (hashing != _hashing)
         {
             hashing.Close();
@@ -238,7 +238,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
     /// <summary>Stops hashing. A running job finishes first, and the view is released then.</summary>
     public void EndHash(bool withReport = true)
     {
-        if (_hashing is { IsOut: false } hashing) { hashing.Close(); }
+        if (_hashing is { IsRunning: false } hashing) { hashing.Close(); }
         _hashing = null;
         if (withReport) { _report = null; }
     }
@@ -247,7 +247,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
     {
         public LogIndex At => at;
 
-        public bool IsOut { get; set; }
+        public bool IsRunning { get; set; }
 
         public bool IsDone { get; private set; }
 

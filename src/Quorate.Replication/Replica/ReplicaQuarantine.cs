@@ -38,7 +38,7 @@ internal sealed class ReplicaQuarantine(ShardLoop loop, Replica replica)
     {
         if (Mark is null) { return; }
         if (IsPending) { SetAside(Mark.Through); }
-        else if (replica.IsRefilled) { Delete(); }
+        else if (replica.IsRebuilt) { Delete(); }
     }
 
     private void SetAside(int through)

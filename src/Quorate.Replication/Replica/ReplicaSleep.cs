@@ -43,7 +43,7 @@ internal sealed class ReplicaSleep(
     /// The nodes that get keepalives from this one while the group sleeps or has no leader. A learner sends them only
     /// to its leader, so their number grows linearly with the size of the group.
     /// </summary>
-    public ImmutableArray<NodeId> Companions
+    public ImmutableArray<NodeId> KeepalivePeers
     {
         get
         {
@@ -131,7 +131,7 @@ internal sealed class ReplicaSleep(
         _sinceTick = _checkedTick = loop.Now;
         _sinceAge = loop.Age;
         _nextRestAge = loop.Age + loop.Config.RestTicks;
-        loop.Sleep.Accompany(replica);
+        loop.Sleep.AddKeepalivePeers(replica);
         Probes.FellAsleep.Hit();
     }
 

@@ -91,7 +91,7 @@ internal sealed class SnapshotTransfers(
     /// receiving it or has just installed it, which would otherwise need another snapshot at once. This retention is
     /// bounded, because the log is in memory.
     /// </summary>
-    public LogIndex LastToForget
+    public LogIndex LastDroppable
     {
         get
         {

@@ -54,17 +54,17 @@ internal sealed class GrowthReconciler(NodeCore node)
         if (LacksMembers(keyspace)) { return HasShrunk(first) ? GrowthStep.PlaceEverywhere : null; }
         if (keyspace.Shards.Count() >= keyspace.WantedShards) { return GrowthStep.Advance; }
         if (first.Splits.IsIndivisible) { return GrowthStep.Abandon; }
-        bool mayGoOn = node.Placements() is not { } report || GrowthRules.Obstacle(report, keyspace) is null;
+        bool mayContinue = node.Placements() is not { } report || GrowthRules.Obstacle(report, keyspace) is null;
         if (keyspace.DataRole.IsWhole)
         {
             // Reports of the size are too old for a small quota.
-            mayGoOn &= !GrowthRules.IsNearQuota(keyspace, first.MeasureSize());
-            if (mayGoOn && machine.ConvertedPercent < 100) { _converting.Add(first.Shard); }
+            mayContinue &= !GrowthRules.IsNearQuota(keyspace, first.MeasureSize());
+            if (mayContinue && machine.ConvertedPercent < 100) { _converting.Add(first.Shard); }
             if (machine.ConvertedPercent != keyspace.ConvertedPercent) { return GrowthStep.Progress; }
             if (machine.ConvertedPercent < 100) { return null; }
         }
 
-        return mayGoOn && GrowthRules.IsSettled(table, keyspace) ? GrowthStep.Advance : null;
+        return mayContinue && GrowthRules.IsSettled(table, keyspace) ? GrowthStep.Advance : null;
     }
 
     // A new replica receives the leader's files, which must first lose the rows that the split has given away. Under

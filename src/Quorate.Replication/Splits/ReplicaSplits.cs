@@ -126,7 +126,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         else if (!AwaitsTransactions) { Propose(SplitStepKind.Split, VotersFor(wanted)); }
         return null;
 
-        void Propose(SplitStepKind kind, ImmutableArray<ReplicaPlace> voters) => replica.AskToMove(
+        void Propose(SplitStepKind kind, ImmutableArray<ReplicaPlace> voters) => replica.ProposeStep(
             HostCommand.Split(new(kind, child, slot, [.. voters.Select(static voter => voter.Node)])));
     }
 
@@ -140,7 +140,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         if (loop.View.DiskNearlyFull || loop.View.Space == SpaceLevel.Scarce) { return; }
         if (machine is not ISplitMachine { ConvertedPercent: < 100 }) { return; }
         _convertAt = loop.Now + (replica.Pressure >= BusyPressure ? loop.Config.Raft.HeartbeatTicks : 1);
-        replica.AskToMove(HostCommand.ConvertRows());
+        replica.ProposeStep(HostCommand.ConvertRows());
     }
 
     /// <summary>Applies a host command, if it is a step of a split.</summary>

@@ -15,7 +15,7 @@ internal sealed class SplitReconciler(NodeCore node)
     private ShardMap? _seen;
     private ImmutableArray<GroupSplit> _splits = []; // The splits in progress, usually none.
     private int _waited; // The heartbeat intervals for which a local new shard has had no leader.
-    private bool _isTelling;
+    private bool _isReporting;
 
     /// <summary>Advances the splits once per heartbeat interval.</summary>
     public void Tick()
@@ -38,7 +38,7 @@ internal sealed class SplitReconciler(NodeCore node)
             && node.Peek(split.Parent)?.Splits.HasRowsOf(split.Child.Shard) == true);
 
     // The old shard repeats its splits in their order, and keeps a half that the new shard lacks.
-    private bool MayGoOn(Replica parent, GroupSplit split) =>
+    private bool MayContinue(Replica parent, GroupSplit split) =>
         !_splits.Any(earlier => earlier.Parent == split.Parent && earlier.Child.Shard.Value < split.Child.Shard.Value
             && parent.Splits.HasRowsOf(earlier.Child.Shard))
         && (split.Stage < SplitStage.Held || split.Voters.IsEmpty || node.GivenUpMembers.IsEmpty
@@ -46,8 +46,8 @@ internal sealed class SplitReconciler(NodeCore node)
 
     // A recovered map may be behind the old shard. It ignores Done then, and that report would always displace the new
     // shard's, because the member sends one at a time.
-    private bool IsEarly(GroupSplit split, SplitStage told) =>
-        told == SplitStage.Done && split.Stage < SplitStage.Held && !node.GivenUpMembers.IsEmpty
+    private bool IsEarly(GroupSplit split, SplitStage reached) =>
+        reached == SplitStage.Done && split.Stage < SplitStage.Held && !node.GivenUpMembers.IsEmpty
         && node.Find(split.Child.Shard)?.Role == Role.Leader;
 
     private bool HasData(ShardId shard) => node.Find(shard) is { } replica
@@ -63,15 +63,15 @@ internal sealed class SplitReconciler(NodeCore node)
         foreach (GroupSplit split in _splits)
         {
             Replica? parent = node.Find(split.Parent);
-            if (parent is not null && MayGoOn(parent, split) && parent.Splits.Advance(split) is { } told
-                && split.Stage != SplitStage.Done && !IsEarly(split, told))
+            if (parent is not null && MayContinue(parent, split) && parent.Splits.Advance(split) is { } reached
+                && split.Stage != SplitStage.Done && !IsEarly(split, reached))
             {
-                Tell(split, told);
+                ReportStage(split, reached);
             }
 
             if (node.Find(split.Child.Shard) is not { } child) { continue; }
-            if (split.Stage == SplitStage.Begun && child.Role == Role.Leader) { Tell(split, SplitStage.Made); }
-            if (split.Stage == SplitStage.Made && child.Peers.AllVotersHaveState) { Tell(split, SplitStage.Held); }
+            if (split.Stage == SplitStage.Begun && child.Role == Role.Leader) { ReportStage(split, SplitStage.Made); }
+            if (split.Stage == SplitStage.Made && child.Peers.AllVotersHaveState) { ReportStage(split, SplitStage.Held); }
             if (split.Stage != SplitStage.Begun || parent?.Role != Role.Leader) { continue; }
             if (!child.Peers.HasNoLeader) { continue; }
             isWaiting = true;
@@ -82,10 +82,10 @@ internal sealed class SplitReconciler(NodeCore node)
     }
 
     // Reports a stage to the map. The caller repeats that until the map shows the stage.
-    private void Tell(GroupSplit split, SplitStage stage)
+    private void ReportStage(GroupSplit split, SplitStage stage)
     {
-        if (_isTelling || node.Find(node.Map.Keeper) is not { } keeper) { return; }
-        _isTelling = true;
-        keeper.Propose(new HostRequest(_ => _isTelling = false) { Shard = keeper.Shard, Command = HostCommand.TellSplit(new(split.Child.Shard, stage)) });
+        if (_isReporting || node.Find(node.Map.Keeper) is not { } keeper) { return; }
+        _isReporting = true;
+        keeper.Propose(new HostRequest(_ => _isReporting = false) { Shard = keeper.Shard, Command = HostCommand.ReportSplit(new(split.Child.Shard, stage)) });
     }
 }

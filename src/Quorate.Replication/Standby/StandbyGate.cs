@@ -323,17 +323,17 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     // The order is: the map begins the split, the old shard makes it, the member creates the new replica, the rest.
     private bool IsSplitInTurn(ReadOnlySpan<byte> command, LogIndex index)
     {
-        if (HostCommand.ReadTold(command) is { Stage: not SplitStage.Refused } told)
+        if (HostCommand.ReadSplitReport(command) is { Stage: not SplitStage.Refused } reported)
         {
             // The published map must include the beginning of the split. The end of this slice publishes it.
             if (index > replica.Applied.Next) { return false; }
-            if (loop.Keyspaces.Find(told.Child)?.SplitInto(told.Child) is not { } split || !Lacks(told.Child))
+            if (loop.Keyspaces.Find(reported.Child)?.SplitInto(reported.Child) is not { } split || !Lacks(reported.Child))
             {
                 return true;
             }
 
             // A delayed snapshot waits for the map, so the map must not wait for it.
-            Replica? awaited = loop.Peek(told.Child) ?? loop.Peek(split.Parent);
+            Replica? awaited = loop.Peek(reported.Child) ?? loop.Peek(split.Parent);
             if (awaited?.Gate.DelaysSnapshot == true) { return true; }
 
             // A later entry of the map may delete this keyspace, or another one to make space for the new shard.

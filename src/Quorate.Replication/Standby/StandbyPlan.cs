@@ -71,7 +71,7 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
         }
 
         if (steps.Count == 0 && !shards.Any(HasSurplus)) { steps.AddRange(Unburden(draft).Take(1)); }
-        return [.. steps.DistinctBy(static step => step.Shard).Take(limits.MostSteps)];
+        return [.. steps.DistinctBy(static step => step.Shard).Take(limits.MaxSteps)];
     }
 
     // The planner tolerates a gap of two replicas, which would leave all of a few shards on the first members. The

@@ -72,7 +72,7 @@ internal sealed class StandbyWatch(NodeCore node)
     {
         if (node.IsStopping || node.Now % Math.Max(1, node.Config.Raft.ElectionTicks / 2) != 0) { return; }
         Questions.Tick();
-        if (_file.State != StandbyState.None || node.Map.IsStandby(Self)) { node.Control(Look); }
+        if (_file.State != StandbyState.None || node.Map.IsStandby(Self)) { node.Control(Check); }
         else if (node.Config.Placement is { StandsBy: true }) { Enroll(); }
     }
 
@@ -153,7 +153,7 @@ internal sealed class StandbyWatch(NodeCore node)
     }
 
     private static ulong GenerationOf(Replica replica) =>
-        PlanDraft.Chance(replica.Shard, new(unchecked((replica.Id.Value << 20) + (ulong)replica.Generation)));
+        PlanDraft.TieBreaker(replica.Shard, new(unchecked((replica.Id.Value << 20) + (ulong)replica.Generation)));
 
     private static string MarkOf(Replica replica) => GenerationOf(replica).ToString("x", CultureInfo.InvariantCulture);
 
@@ -226,7 +226,7 @@ internal sealed class StandbyWatch(NodeCore node)
         node.ChangeMap(begins ? HostCommand.SpreadStandby : HostCommand.StandBy(Self), _ => _isEnrolling = false);
     }
 
-    private void Look()
+    private void Check()
     {
         // While the member replays the map, that may show an earlier role.
         if (node.Find(ShardId.Cluster) is { } keeper && keeper.Status() is var map && map.Applied >= map.Commit)

@@ -84,7 +84,7 @@ internal sealed class ReadWish
         level = default;
         string[] parts = text.Split(',');
         bool isComplete = parts[^1] != "*";
-        if (parts.Length > SessionToken.MostShards + 1) { return false; }
+        if (parts.Length > SessionToken.MaxShards + 1) { return false; }
         SessionToken token = new([], isComplete);
         foreach (string part in isComplete ? parts : parts[..^1])
         {

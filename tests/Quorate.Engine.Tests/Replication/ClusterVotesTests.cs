@@ -27,12 +27,12 @@ public sealed class ClusterVotesTests
                 if (!unfit.Remove(some)) { unfit.Add(some); }
                 HashSet<ReplicaId> before = votes;
                 votes = Choose(members, before, unfit, traits);
-                Assert.Equal(Math.Min(count, ClusterVotes.Most), votes.Count);
+                Assert.Equal(Math.Min(count, ClusterVotes.MaxVoters), votes.Count);
                 Assert.True(votes.SetEquals(Choose(members, votes, unfit, traits)), $"seed {seed}: of equals others are chosen");
                 Placement[] fit = [.. members.Where(member => !unfit.Contains(member.Node))];
                 Assert.Equal(Math.Min(fit.Length, votes.Count), fit.Count(member => votes.Contains(member.Replica)));
-                if (fit.Length < ClusterVotes.Most || count <= ClusterVotes.Most) { continue; }
-                int most = (ClusterVotes.Most + traits.Select(static member => member.Zone).Distinct().Count() - 1) / traits.Select(static member => member.Zone).Distinct().Count();
+                if (fit.Length < ClusterVotes.MaxVoters || count <= ClusterVotes.MaxVoters) { continue; }
+                int most = (ClusterVotes.MaxVoters + traits.Select(static member => member.Zone).Distinct().Count() - 1) / traits.Select(static member => member.Zone).Distinct().Count();
                 foreach (IGrouping<string, MemberTraits> zone in traits.GroupBy(static member => member.Zone))
                 {
                     // More than its part only if the others have no more members that could vote.

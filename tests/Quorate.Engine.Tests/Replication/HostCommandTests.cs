@@ -87,9 +87,9 @@ public sealed class HostCommandTests
         }
 
         var told = new PlacementChange.Split(new(300), SplitStage.Held);
-        Assert.Equal(told, HostCommand.ReadPlacementChange(HostCommand.TellSplit(told).Span, [], FeatureLevel.Splits));
-        Assert.Null(HostCommand.ReadPlacementChange(HostCommand.TellSplit(told).Span, [], FeatureLevel.Copies));
-        Assert.Null(HostCommand.ReadPlacementChange(HostCommand.TellSplit(told with { Stage = SplitStage.Begun }).Span, [], FeatureLevel.Splits));
+        Assert.Equal(told, HostCommand.ReadPlacementChange(HostCommand.ReportSplit(told).Span, [], FeatureLevel.Splits));
+        Assert.Null(HostCommand.ReadPlacementChange(HostCommand.ReportSplit(told).Span, [], FeatureLevel.Copies));
+        Assert.Null(HostCommand.ReadPlacementChange(HostCommand.ReportSplit(told with { Stage = SplitStage.Begun }).Span, [], FeatureLevel.Splits));
     }
 
     // Goal: what nodes ask of the map is read as it was written, and whatever else a peer may send asks for nothing.

@@ -13,18 +13,18 @@ public sealed class SessionTokenTests
     public void It_says_how_far_a_view_must_be()
     {
         SessionToken token = SessionToken.Empty.With(new(2), 7).With(new(2), 5).With(new(3), 9);
-        Assert.True(token.Tells(new(2), Known, out ulong least));
-        Assert.Equal(7u, least);
-        Assert.True(token.Tells(new(4), Known, out least));
-        Assert.Equal(0u, least); // Never seen.
-        Assert.False(token.Tells(new(3), Known, out _)); // Deleted.
+        Assert.True(token.TryGetPosition(new(2), Known, out ulong minimum));
+        Assert.Equal(7u, minimum);
+        Assert.True(token.TryGetPosition(new(4), Known, out minimum));
+        Assert.Equal(0u, minimum); // Never seen.
+        Assert.False(token.TryGetPosition(new(3), Known, out _)); // Deleted.
     }
 
     [Fact]
     public void A_shard_that_is_not_known_yet_may_have_the_keys()
     {
-        Assert.False(SessionToken.Empty.With(new(5), 1).Tells(new(2), Known, out _));
-        Assert.True(SessionToken.Empty.With(ShardId.Cluster, 1).Tells(new(2), Known, out _));
+        Assert.False(SessionToken.Empty.With(new(5), 1).TryGetPosition(new(2), Known, out _));
+        Assert.True(SessionToken.Empty.With(ShardId.Cluster, 1).TryGetPosition(new(2), Known, out _));
     }
 
     [Fact]
@@ -32,13 +32,13 @@ public sealed class SessionTokenTests
     {
         var known = new KeyspaceList(new ShardId(1000), Enumerable.Range(2, 998).Select(static i => new Keyspace($"k{i}", new ShardId((ulong)i), 1, [], 0)));
         SessionToken token = SessionToken.Empty;
-        for (ulong shard = 2; shard < 2 + SessionToken.MostShards; shard++) { token = token.With(new(shard), shard); }
-        Assert.True(token.Tells(new(900), known, out _));
+        for (ulong shard = 2; shard < 2 + SessionToken.MaxShards; shard++) { token = token.With(new(shard), shard); }
+        Assert.True(token.TryGetPosition(new(900), known, out _));
         token = token.With(new(800), 1);
-        Assert.Equal(SessionToken.MostShards, token.Seen.Length);
-        Assert.False(token.Tells(new(900), known, out _));
-        Assert.False(token.Tells(new(2), known, out _)); // It had to go.
-        Assert.True(token.Tells(new(3), known, out ulong least));
-        Assert.Equal(3u, least);
+        Assert.Equal(SessionToken.MaxShards, token.Seen.Length);
+        Assert.False(token.TryGetPosition(new(900), known, out _));
+        Assert.False(token.TryGetPosition(new(2), known, out _)); // It had to go.
+        Assert.True(token.TryGetPosition(new(3), known, out ulong minimum));
+        Assert.Equal(3u, minimum);
     }
 }

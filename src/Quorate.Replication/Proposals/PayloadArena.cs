@@ -9,22 +9,22 @@ namespace Quorate.Replication;
 /// WAL and for peers are copied when the entry is taken from Raft. The memory can therefore be reused, and a steady
 /// stream of commands creates no garbage.
 /// </remarks>
-internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
+internal sealed class PayloadArena(ChunkPool spare, int chunkBytes)
 {
-    private const int FirstPieceBytes = 4096; // On a node with many groups, most logs are small.
-    private const int MaxPooledPieces = 5; // Larger payloads are rare, so their memory is not pooled.
+    private const int FirstChunkBytes = 4096; // On a node with many groups, most logs are small.
+    private const int MaxPooledChunks = 5; // Larger payloads are rare, so their memory is not pooled.
 
-    private readonly Queue<(byte[] Piece, LogIndex Last)> _full = [];
-    private byte[] _piece = [];
+    private readonly Queue<(byte[] Chunk, LogIndex Last)> _full = [];
+    private byte[] _chunk = [];
     private byte[]? _large; // The chunk of a large payload between Place and Keep.
     private int _used;
     private int _placed;
     private LogIndex _last;
 
     /// <summary>Limits the size of new chunks while memory is short. Small chunks are not pooled.</summary>
-    public int MaxNewPieceBytes { get; set; } = int.MaxValue;
+    public int MaxNewChunkBytes { get; set; } = int.MaxValue;
 
-    private int NewPieceBytes => Math.Min(pieceBytes, MaxNewPieceBytes);
+    private int NewChunkBytes => Math.Min(chunkBytes, MaxNewChunkBytes);
 
     /// <summary>Allocates memory for a payload. Unless <see cref="Keep"/> follows, the next call reuses it.</summary>
     public Memory<byte> Place(int bytes)
@@ -32,10 +32,10 @@ internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
         DropPlaced();
 
         // A large payload would leave too much of a shared chunk unused.
-        if (bytes > NewPieceBytes / 2) { return PlaceLarge(bytes); }
-        if (bytes > _piece.Length - _used) { BeginPiece(bytes); }
+        if (bytes > NewChunkBytes / 2) { return PlaceLarge(bytes); }
+        if (bytes > _chunk.Length - _used) { BeginChunk(bytes); }
         _placed = bytes;
-        return _piece.AsMemory(_used, bytes);
+        return _chunk.AsMemory(_used, bytes);
     }
 
     /// <summary>Keeps the last allocation until the log drops the entry at this index.</summary>
@@ -52,10 +52,10 @@ internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
     /// <summary>Frees the chunks whose entries the log has dropped, up to this index.</summary>
     public void Forget(LogIndex through)
     {
-        while (_full.TryPeek(out (byte[] Piece, LogIndex Last) full) && full.Last <= through)
+        while (_full.TryPeek(out (byte[] Chunk, LogIndex Last) full) && full.Last <= through)
         {
             _full.Dequeue();
-            if (full.Piece.Length > pieceBytes / 2) { spare.Give(full.Piece); }
+            if (full.Chunk.Length > chunkBytes / 2) { spare.Give(full.Chunk); }
         }
     }
 
@@ -67,8 +67,8 @@ internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
         DropPlaced();
         Forget(through);
         if (_full.Count > 0 || _last > through) { return; }
-        if (_piece.Length == pieceBytes) { spare.Give(_piece); }
-        (_piece, _used) = ([], 0);
+        if (_chunk.Length == chunkBytes) { spare.Give(_chunk); }
+        (_chunk, _used) = ([], 0);
     }
 
     private void DropPlaced()
@@ -79,7 +79,7 @@ internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
 
     private Memory<byte> PlaceLarge(int bytes)
     {
-        if (NewPieceBytes < pieceBytes || bytes > MaxPooledPieces * pieceBytes)
+        if (NewChunkBytes < chunkBytes || bytes > MaxPooledChunks * chunkBytes)
         {
             return ByteArrays.AllocateUninitialized(bytes);
         }
@@ -90,11 +90,11 @@ internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
         return _large.AsMemory(0, bytes);
     }
 
-    private void BeginPiece(int leastBytes)
+    private void BeginChunk(int minBytes)
     {
-        int bytes = Math.Min(NewPieceBytes, Math.Max(2 * Math.Max(_piece.Length, leastBytes), FirstPieceBytes));
-        if (_used > 0) { _full.Enqueue((_piece, _last)); }
-        _piece = bytes == pieceBytes ? spare.Take(bytes) : ByteArrays.Allocate(bytes);
+        int bytes = Math.Min(NewChunkBytes, Math.Max(2 * Math.Max(_chunk.Length, minBytes), FirstChunkBytes));
+        if (_used > 0) { _full.Enqueue((_chunk, _last)); }
+        _chunk = bytes == chunkBytes ? spare.Take(bytes) : ByteArrays.Allocate(bytes);
         _used = 0;
     }
 }
@@ -103,46 +103,46 @@ internal sealed class PayloadRoom(SparePieces spare, int pieceBytes)
 /// A loop's pool of payload chunks. A flush frees many chunks at once, and the logs soon need them again.
 /// </summary>
 /// <param name="overwrites">See <see cref="NodeConfig.OverwritesFreedPayloads"/>.</param>
-internal sealed class SparePieces(bool overwrites)
+internal sealed class ChunkPool(bool overwrites)
 {
-    private const byte Nothing = 0xDD; // Poison, so that a late reader finds no valid payload.
+    private const byte Poison = 0xDD; // Poison, so that a late reader finds no valid payload.
 
-    private readonly List<byte[]> _pieces = []; // The oldest comes first.
+    private readonly List<byte[]> _chunks = []; // The oldest comes first.
     private int _stale; // The number of chunks that have been in the pool since the last trim.
 
-    public int Count => _pieces.Count;
+    public int Count => _chunks.Count;
 
     /// <summary>Returns a chunk of this size with arbitrary contents.</summary>
     public byte[] Take(int bytes)
     {
-        for (int i = _pieces.Count - 1; i >= 0; i--)
+        for (int i = _chunks.Count - 1; i >= 0; i--)
         {
-            if (_pieces[i].Length == bytes) { return Remove(i); }
+            if (_chunks[i].Length == bytes) { return Remove(i); }
         }
 
         // A new chunk replaces spare ones, so the total never exceeds the peak size of the logs.
-        for (int freed = 0; freed < bytes && _pieces.Count > 0;) { freed += Remove(0).Length; }
+        for (int freed = 0; freed < bytes && _chunks.Count > 0;) { freed += Remove(0).Length; }
         return ByteArrays.AllocateUninitialized(bytes);
     }
 
-    public void Give(byte[] piece)
+    public void Give(byte[] chunk)
     {
-        if (overwrites) { piece.AsSpan().Fill(Nothing); }
-        _pieces.Add(piece);
+        if (overwrites) { chunk.AsSpan().Fill(Poison); }
+        _chunks.Add(chunk);
     }
 
     /// <summary>Drops the chunks that have not been used since the last call.</summary>
     public void Trim()
     {
-        _pieces.RemoveRange(0, _stale);
-        _stale = _pieces.Count;
+        _chunks.RemoveRange(0, _stale);
+        _stale = _chunks.Count;
     }
 
     private byte[] Remove(int index)
     {
-        byte[] piece = _pieces[index];
-        _pieces.RemoveAt(index);
+        byte[] chunk = _chunks[index];
+        _chunks.RemoveAt(index);
         if (index < _stale) { _stale--; }
-        return piece;
+        return chunk;
     }
 }

@@ -6,9 +6,9 @@ using Xunit;
 
 namespace Quorate.Engine.Tests.Replication;
 
-public sealed class PayloadRoomTests
+public sealed class PayloadArenaTests
 {
-    private readonly SparePieces _spare = new(overwrites: true);
+    private readonly ChunkPool _spare = new(overwrites: true);
 
     // Goal: whatever is proposed, refused and forgotten, in whatever sizes, an entry that the log has is never overwritten.
     [Theory]
@@ -18,7 +18,7 @@ public sealed class PayloadRoomTests
     public void Entries_stay_as_they_were_until_they_are_forgotten(ulong seed)
     {
         var random = new Prng(seed);
-        var room = new PayloadRoom(_spare, 10_000);
+        var room = new PayloadArena(_spare, 10_000);
         var log = new Queue<(LogIndex Index, ReadOnlyMemory<byte> Payload, string Expected)>();
         ulong last = 0;
         for (int step = 0; step < 20_000; step++)
@@ -56,7 +56,7 @@ public sealed class PayloadRoomTests
     [InlineData(40_000)]
     public void A_steady_stream_uses_the_same_memory_again(int bytes)
     {
-        var room = new PayloadRoom(_spare, 10_000);
+        var room = new PayloadArena(_spare, 10_000);
         ulong index = 0;
         void Write(int entries)
         {
@@ -84,7 +84,7 @@ public sealed class PayloadRoomTests
     public void A_server_does_not_write_to_a_freed_piece()
     {
         byte[] piece = new byte[100];
-        new SparePieces(overwrites: false).Give(piece);
+        new ChunkPool(overwrites: false).Give(piece);
         Assert.Equal(new byte[100], piece);
     }
 
