@@ -239,6 +239,12 @@ public sealed record NodeConfig
     public bool OverwritesFreedPayloads { get; init; }
 
     /// <summary>
+    /// True in simulations and tests: a replica recounts its queues of commands and reads, and compares the results
+    /// with its counters. Default: false.
+    /// </summary>
+    public bool VerifiesCounters { get; init; }
+
+    /// <summary>
     /// For the simulator, whose nodes exist before they become members: returns the id of the next member to add, which
     /// must never have been used. Default: null, ids are random.
     /// </summary>

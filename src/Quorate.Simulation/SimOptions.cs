@@ -282,6 +282,7 @@ public sealed record SimOptions
         {
             Buggify = buggify,
             OverwritesFreedPayloads = true,
+            VerifiesCounters = ChecksEachChange,
             DefersQuarantine = WindowsFiles,
             Cluster = Cluster,
             Node = node,

@@ -10,7 +10,7 @@ internal sealed class ApplyQueue
 {
     private readonly Dictionary<ShardId, Account> _accounts = [];
     private readonly PriorityQueue<Account, (long Used, long Order)> _waiting = new();
-    private Account? _serving;
+    private Account? _serving; // Invariant: it is set only between Take and Charge.
     private long _virtualTime;
     private long _order;
 
@@ -36,6 +36,7 @@ internal sealed class ApplyQueue
     /// <summary>Takes the next replica. <see cref="Charge"/> must follow before any other call.</summary>
     public Replica Take()
     {
+        Invariant.Holds(_serving is null, $"the previous replica was not charged");
         _serving = _waiting.Dequeue();
         _virtualTime = _serving.Used;
         Replica replica = _serving.Replicas.Dequeue();
@@ -47,6 +48,7 @@ internal sealed class ApplyQueue
     public void Charge(long microseconds)
     {
         Account account = _serving!;
+        _serving = null;
         account.Used += microseconds * KeyspaceLimits.DefaultWeight / account.Weight;
         if (account.Replicas.Count > 0) { _waiting.Enqueue(account, (account.Used, _order++)); }
     }

@@ -11,11 +11,11 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
     private const int FullBytes = 1024 * 1024;
     private const long MaxSpareBytes = 10 * 1024 * 1024;
 
-    private readonly Queue<LogBatch> _inFlight = [];
+    private readonly Queue<LogBatch> _inFlight = []; // Invariant: they return from the host in this order.
     private readonly Stack<LogBatch> _spare = [];
     private LogBatch? _open;
-    private LogBatch? _newest;
-    private long _returned;
+    private LogBatch? _newest; // The last submitted batch.
+    private long _returned; // Invariant: this plus the batches in flight equals Submitted.
     private long _spareBytes;
 
     /// <summary>The batch that takes new records.</summary>
@@ -67,6 +67,9 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
     {
         Invariant.Holds(_inFlight.Dequeue() == batch, $"a batch of {batch.Records.Bytes} bytes came back out of order");
         _returned++;
+        Invariant.Holds(
+            _returned + _inFlight.Count == Submitted,
+            $"{Submitted} batches submitted, {_returned} returned, {_inFlight.Count} in flight");
         batch.RunFollowUps();
         batch.Records.Clear();
         if (_spareBytes + batch.Records.Capacity > MaxSpareBytes) { return; } // A burst leaves many large batches.

@@ -1,3 +1,5 @@
+using Quorate.Core;
+
 namespace Quorate.Replication;
 
 /// <summary>
@@ -39,6 +41,7 @@ public sealed class LogQueue(NodeConfig config)
     {
         LogBatch batch = from.Dequeue();
         (Count, Bytes) = (Count - 1, Bytes - batch.Records.Bytes);
+        Invariant.Holds(Count == 0 ? Bytes == 0 : Bytes >= 0, $"{Count} waiting batches have {Bytes} bytes");
         taken.Add(batch);
     }
 }

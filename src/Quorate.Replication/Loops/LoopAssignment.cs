@@ -37,6 +37,7 @@ internal sealed class LoopAssignment(ImmutableArray<ShardLoop> loops)
     public void Forget(ShardId shard)
     {
         if (!_loops.TryGetValue(shard, out ShardLoop? loop)) { return; }
+        Invariant.Holds(loop.AssignedShards > 0, $"loop {loop.Index} has {shard}, but counts no shard");
         loop.AssignedShards--;
         _loops = _loops.Remove(shard);
     }

@@ -11,6 +11,8 @@ public sealed partial class ShardLoop
 {
     private readonly NodeCore _member;
     private readonly Prng _random;
+
+    // Invariant: each replica here has this loop as its owner, until Close empties the table.
     private readonly Dictionary<ShardId, Replica> _replicas = [];
     private readonly Dictionary<ShardId, UsedNumbers> _departed = [];
     private readonly List<Replica> _noted = [];
@@ -243,6 +245,7 @@ public sealed partial class ShardLoop
     /// <summary>Adds a replica that has been opened.</summary>
     internal void Add(Replica replica)
     {
+        Invariant.Holds(replica.Loop == this, $"loop {Index} adds {replica.Shard} of loop {replica.Loop.Index}");
         _replicas.Add(replica.Shard, replica);
         ReplicaCount++;
         replica.AfterOpen();
@@ -256,6 +259,9 @@ public sealed partial class ShardLoop
     /// <summary>Discards a replica.</summary>
     internal void Remove(Replica replica)
     {
+        Invariant.Holds(
+            _isClosed || _replicas.GetValueOrDefault(replica.Shard) == replica,
+            $"loop {Index} removes a replica of {replica.Shard} that it does not have");
         _replicas.Remove(replica.Shard);
         ReplicaCount--;
         Sleep.Awake.Remove(replica);

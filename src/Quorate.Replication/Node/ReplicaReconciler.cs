@@ -334,6 +334,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
             // The record takes the shard's own lane, so it follows all records of the replica that has left.
             ShardLoop loop = node.LoopOf(shard) ?? node.SystemLoop;
             LogBatch batch = loop.LogOf(shard).Open;
+            Invariant.Holds(!node.Has(shard), $"the WAL would drop the records of {shard}, which is in use");
             batch.Records.AddForget(shard);
             batch.Then(() => loop.Note(() => Work(
                 shard, "delete", () => ReplicaStore.DeleteShard(node.Files, shard), isDone =>

@@ -299,6 +299,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
     private void Plan(PlacementTable table, Replica keeper)
     {
+        Invariant.Holds(_inFlight >= 0, $"{-_inFlight} steps were completed twice");
         ImmutableArray<NodeFacts> facts = Facts(table);
         ulong state = StateOf(facts);
         if (_inFlight > 0 || _quiet == (table, state) || facts.Any(static member => member is { IsHeard: true, Load: null })) { return; }

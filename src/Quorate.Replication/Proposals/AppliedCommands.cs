@@ -17,6 +17,7 @@ internal sealed class AppliedCommands(int window)
     private readonly SessionTable _sessions = new();
     private readonly ByteWriter _record = new();
     private uint _recordCount;
+    private LogIndex _lastRecord; // Invariant: it rises, because each entry is applied once and in order.
     private LogIndex _firstRecord; // The records before it are deleted.
 
     /// <summary>The share of these records in <see cref="StorageEngine.Writes"/>.</summary>
@@ -96,6 +97,8 @@ internal sealed class AppliedCommands(int window)
     /// <summary>Writes the record to the store, together with the shard's clock.</summary>
     public void EndRecord(StorageEngine engine, LogIndex index, long clock)
     {
+        Invariant.Holds(index > _lastRecord, $"entry {index} is applied after {_lastRecord}");
+        _lastRecord = index;
         BinaryPrimitives.WriteUInt32LittleEndian(_record.Patch(8, 4), _recordCount);
         _record.VarUInt((ulong)clock);
         Span<byte> key = stackalloc byte[16];

@@ -14,6 +14,8 @@ internal sealed class EntryApplier(
     private const long MaxEntryReplyBytes = 8 * 1024 * 1024; // All releases must agree on it.
 
     private readonly ByteWriter _reply = new();
+
+    // Invariant: at most one of _deferred and _pausedAfter is set, and it refers to the entry at _steppedAt.
     private LogIndex _steppedAt; // The last entry that was interrupted. Its elapsed time is counted only once.
     private (int Number, bool IsAwaited) _deferred; // The command that runs in steps, counted from 1 in its entry.
     private int _pausedAfter; // The commands of the current entry that were applied when the turn's time ran out.
@@ -26,6 +28,10 @@ internal sealed class EntryApplier(
     /// <returns>False if a command is incomplete or the time has run out. The caller must pass it again.</returns>
     public bool TryApply(in LogEntry entry, TurnBudget? time)
     {
+        Invariant.Holds(
+            _deferred.Number + _pausedAfter == 0
+                || (_steppedAt == entry.Index && (_deferred.Number == 0 || !IsPaused)),
+            $"entry {entry.Index} resumes {_steppedAt} at command {_deferred.Number} or after {_pausedAfter}");
         var reader = new EntryPayload.Reader(entry.Payload.Span);
         if (_steppedAt != entry.Index) { clock.Set(clock.Applied + reader.Elapsed); }
         int done = _pausedAfter;

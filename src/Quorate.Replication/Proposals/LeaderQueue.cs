@@ -19,6 +19,7 @@ internal sealed class LeaderQueue(
     /// <summary>The size above which a command counts as large.</summary>
     public const int MaxSmallBytes = 64 * 1024;
 
+    // Invariant: Bytes is the size of the commands in all three queues, and LargeBytes that of those in _large.
     private readonly Queue<Item> _small = [];
     private readonly Queue<Item> _large = [];
     private readonly Queue<Item> _members = [];
@@ -128,6 +129,7 @@ internal sealed class LeaderQueue(
     /// <summary>Appends as many entries to the log as Raft, the throttle and the keyspace's window allow.</summary>
     public void Propose()
     {
+        CheckSizes();
         if (loop.AwaitsTime || clock.AwaitsTick) { return; }
         long share = loop.Windows.ShareOf(replica, Bytes + raft.UncommittedBytes);
         bool hasRoom = raft.UncommittedBytes < share;
@@ -171,6 +173,22 @@ internal sealed class LeaderQueue(
         }
 
         _refused.Clear();
+    }
+
+    private void CheckSizes()
+    {
+        int count = _small.Count + _large.Count + _members.Count;
+        Invariant.Holds(
+            LargeBytes >= 0 && LargeBytes <= Bytes && (count > 0 || Bytes == 0),
+            $"{count} queued commands have {Bytes} bytes, {LargeBytes} in the large queue");
+        if (loop.Config.VerifiesCounters && count > 0) { VerifySizes(); }
+    }
+
+    private void VerifySizes()
+    {
+        long large = _large.Sum(static item => (long)item.Command.Command.Length);
+        long bytes = large + _small.Concat(_members).Sum(static item => (long)item.Command.Command.Length);
+        Invariant.Holds((bytes, large) == (Bytes, LargeBytes), $"found {(bytes, large)}, kept {(Bytes, LargeBytes)}");
     }
 
     private void Enqueue(in QueuedCommand command, NodeId origin, bool isOrdinary = false)

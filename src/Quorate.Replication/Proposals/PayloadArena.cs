@@ -14,10 +14,12 @@ internal sealed class PayloadArena(ChunkPool spare, int chunkBytes)
     private const int FirstChunkBytes = 4096; // On a node with many groups, most logs are small.
     private const int MaxPooledChunks = 5; // Larger payloads are rare, so their memory is not pooled.
 
+    // The full chunks, each with the highest index that may use it. Invariant: those indexes never fall, and a chunk
+    // returns to the pool only when the log has dropped that index.
     private readonly Queue<(byte[] Chunk, LogIndex Last)> _full = [];
     private byte[] _chunk = [];
     private byte[]? _large; // The chunk of a large payload between Place and Keep.
-    private int _used;
+    private int _used; // The kept bytes of _chunk. Invariant: it is at most the length of _chunk.
     private int _placed;
     private LogIndex _last;
 
@@ -43,6 +45,7 @@ internal sealed class PayloadArena(ChunkPool spare, int chunkBytes)
     {
         if (_placed == 0 && _large is null) { return; }
         _used += _placed;
+        Invariant.Holds(_used <= _chunk.Length, $"{_used} bytes are kept in a chunk of {_chunk.Length}");
         _placed = 0;
         _last = LogIndex.Max(_last, index); // Another leader may overwrite an entry, so an index can be used twice.
         if (_large is not null) { _full.Enqueue((_large, _last)); }
@@ -127,6 +130,7 @@ internal sealed class ChunkPool(bool overwrites)
 
     public void Give(byte[] chunk)
     {
+        Invariant.Holds(!overwrites || !_chunks.Contains(chunk), $"a chunk of {chunk.Length} bytes is freed twice");
         if (overwrites) { chunk.AsSpan().Fill(Poison); }
         _chunks.Add(chunk);
     }

@@ -7,6 +7,8 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class PendingRequests
 {
+    // Invariant: all pending requests have numbers in [_first, _next), and _first is pending unless that range is
+    // empty. The other slots are null, and neither bound ever falls.
     private ProposeRequest?[] _ring = new ProposeRequest?[64];
     private ulong _first = 1;
     private ulong _next = 1;
@@ -23,6 +25,8 @@ internal sealed class PendingRequests
     /// <summary>Continues after the sequence numbers of another buffer. No request may be pending.</summary>
     public void ContinueAfter(PendingRequests other)
     {
+        Invariant.Holds(
+            _first == _next && _next <= other._next, $"numbers from {_first} to {_next} continue at {other._next}");
         _first = _next = other._next;
         GivenUp = _next - 1;
     }
@@ -54,6 +58,9 @@ internal sealed class PendingRequests
         this[sequence] = null;
         Count(request.Command.Length, -1);
         while (_first < _next && this[_first] is null) { _first++; }
+        Invariant.Holds(
+            LargeBytes >= 0 && LargeBytes <= Bytes && (_first < _next || Bytes == 0),
+            $"requests from {_first} to {_next} have {Bytes} bytes, {LargeBytes} in large ones");
         return request;
     }
 
@@ -67,6 +74,21 @@ internal sealed class PendingRequests
         {
             if (this[i] is { } request) { action(request); }
         }
+    }
+
+    /// <summary>Recounts all requests; see <see cref="NodeConfig.VerifiesCounters"/>.</summary>
+    public void Verify()
+    {
+        (long bytes, long large) = (0, 0);
+        for (ulong i = _first; i < _next; i++)
+        {
+            if (this[i] is not { } request) { continue; }
+            Invariant.Holds(request.Sequence == i, $"request {request.Sequence} is in the slot of {i}");
+            bytes += request.Command.Length;
+            large += request.Command.Length > LeaderQueue.MaxSmallBytes ? request.Command.Length : 0;
+        }
+
+        Invariant.Holds((bytes, large) == (Bytes, LargeBytes), $"found {(bytes, large)}, kept {(Bytes, LargeBytes)}");
     }
 
     private void Count(int bytes, int sign)

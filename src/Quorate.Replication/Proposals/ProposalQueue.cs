@@ -158,6 +158,7 @@ internal sealed class ProposalQueue
     {
         while (_pending.Oldest is { } oldest && oldest.DeadlineTick <= _replica.RequestTick) { Fail(oldest); }
         if (_pending.Oldest is null || _loop.Now % Config.Raft.HeartbeatTicks != 0) { return; }
+        if (Config.VerifiesCounters) { _pending.Verify(); }
         _pending.ForEach(request =>
         {
             if (request.WasSent && (_loop.Now - request.SentTick >= ResendTicks || _replica.Buggify("send-again")))
@@ -239,6 +240,7 @@ internal sealed class ProposalQueue
 
     private void Fail(ProposeRequest oldest)
     {
+        Invariant.Holds(oldest.Sequence > _pending.GivenUp, $"{oldest.Sequence} fails after {_pending.GivenUp}");
         Remove(oldest);
         if (oldest is { Order: not null, WasSent: true }) { _pending.GivenUp = oldest.Sequence; }
         oldest.Complete(oldest.WasSent ? RequestOutcome.Unknown : RequestOutcome.NoLeader, default);
@@ -253,7 +255,8 @@ internal sealed class ProposalQueue
 
     private void Remove(ProposeRequest request)
     {
-        _pending.Take(request.Sequence);
+        ProposeRequest? taken = _pending.Take(request.Sequence);
+        Invariant.Holds(taken == request, $"request {request.Sequence} is not pending, so it would complete twice");
         _unsent.Removed(request);
         if (request.Identity is { } known) { _guests.Remove((known.Session, known.Sequence)); }
     }

@@ -40,6 +40,11 @@ internal sealed class ReplyQueue(Replica replica)
     /// <summary>Completes the requests, or holds their replies. The effects must be published.</summary>
     public void Send()
     {
+        // The replies are in log order, so the last one has the highest index.
+        LogIndex last = _unpublished.Count == 0 ? LogIndex.Zero : _unpublished[^1].Request.Entry;
+        Invariant.Holds(
+            last <= replica.Applied || replica.Machine.IsUnfinished,
+            $"a reply of entry {last} would be sent while views show {replica.Applied}");
         foreach ((ProposeRequest request, int start, int length) in _unpublished)
         {
             ReadOnlySpan<byte> reply = _bytes.Written.Slice(start, length);

@@ -13,6 +13,7 @@ namespace Quorate.Replication;
 /// </remarks>
 internal sealed class SessionTable
 {
+    // Invariant: each session's ranges are sorted and disjoint, and no command is added twice.
     private readonly SortedDictionary<ulong, List<Run>> _sessions = [];
     private ulong _lastSession;
     private List<Run>? _lastRuns;

@@ -16,7 +16,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     private readonly List<ReadRound> _rounds = [];
     private ReadRound _nextRound = new();
     private ReadRound? _spareRound; // An empty round, kept for reuse.
-    private int _waitingReads;
+    private int _waitingReads; // Invariant: the number of reads in _sessionReads, _nextRound and _rounds.
 
     /// <summary>The result of the latest answered round; null before the first. Any thread.</summary>
     public ReadProof? LastRound { get; private set; }
@@ -36,7 +36,11 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     private List<ReadRequest> NewReads => _nextRound.Requests;
 
     /// <summary>Continues the contexts of an earlier replica in the same run of the node.</summary>
-    public void ContinueAfter(ulong context) => LastContext = context;
+    public void ContinueAfter(ulong context)
+    {
+        Invariant.Holds(IsIdle, $"{_waitingReads} reads wait for earlier contexts");
+        LastContext = context;
+    }
 
     /// <summary>Queues a read. It is always completed, at the latest by its deadline.</summary>
     public void Read(ReadRequest request)
@@ -62,6 +66,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     public void BeginRound()
     {
         if (NewReads.Count == 0 || (raft.Leader.IsNone && raft.Role != Role.Leader)) { return; }
+        Invariant.Holds(_spareRound is not { Requests.Count: > 0 }, $"a served round still has reads");
         LastContext = unchecked(LastContext + 1);
         (_nextRound.Context, _nextRound.AskedTick, _nextRound.AskedAt, _nextRound.Index) =
             (LastContext, loop.Now, loop.Milliseconds, null);
@@ -142,6 +147,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     /// <summary>Retries the unanswered rounds, and fails the reads that are past their deadline.</summary>
     public void Tick()
     {
+        if (loop.Config.VerifiesCounters) { Verify(); }
         bool isLate = false;
         foreach (ReadRound round in _rounds)
         {
@@ -166,6 +172,13 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         }
 
         _rounds.RemoveAll(round => round.Index is null);
+    }
+
+    private void Verify()
+    {
+        int reads = _sessionReads.Count + NewReads.Count;
+        foreach (ReadRound round in _rounds) { reads += round.Requests.Count; }
+        Invariant.Holds(reads == _waitingReads, $"found {reads} waiting reads, kept {_waitingReads}");
     }
 
     private void FailLate(List<ReadRequest> requests)

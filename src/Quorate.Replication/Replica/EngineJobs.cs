@@ -96,6 +96,9 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
         engine.Complete(job, failed: failure is not null);
         if (failure is null)
         {
+            Invariant.Holds(
+                engine.Flushed.Index >= before.Index && engine.Flushed.Index <= engine.Applied.Index,
+                $"flushed {engine.Flushed} after {before}, applied {engine.Applied}");
             if (engine.Flushed.Index > before.Index) { replica.Flushed(); }
             Start();
             return;

@@ -13,9 +13,12 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
     private const int MinStepBytes = 4096;
     private const long MinFlushBytes = 1024 * 1024;
 
+    // The indexes at which the log can be compacted, each with the bytes since the previous one. Invariant: the indexes
+    // rise, and all are applied.
     private readonly Queue<(LogIndex Index, long Bytes)> _marks = [];
     private readonly long _flushBytes = Math.Max(MinFlushBytes, loop.Config.Engine.MemTableBytes / 2L * 3);
-    private long _markBytes;
+    private LogIndex _lastMark;
+    private long _markBytes; // The bytes that were applied since the last mark.
     private long _markedBytes; // Invariant: the sum of the bytes in _marks.
 
     // The last very large entry. It has many copies in memory, so it must be flushed before the next large command is
@@ -37,6 +40,8 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
         if (entry.Payload.Length > _flushBytes / 3) { _lastHuge = entry.Index; }
         int step = Payloads.MaxNewChunkBytes = StepBytes;
         if (_markBytes < step) { return; }
+        Invariant.Holds(entry.Index > _lastMark, $"mark at {entry.Index} after {_lastMark}");
+        _lastMark = entry.Index;
         _marks.Enqueue((entry.Index, _markBytes));
         (_markedBytes, _markBytes) = (_markedBytes + _markBytes, 0);
     }
@@ -66,6 +71,9 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
         }
 
         if (compactTo == LogIndex.Zero) { return; }
+        Invariant.Holds(
+            _marks.Count == 0 ? _markedBytes == 0 : _markedBytes > 0,
+            $"{_marks.Count} marks have {_markedBytes} bytes");
         raft.CompactLog(compactTo);
         Payloads.Forget(compactTo);
     }

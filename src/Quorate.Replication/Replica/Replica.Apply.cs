@@ -43,6 +43,7 @@ internal sealed partial class Replica
     /// <summary>Applies committed entries until the byte or time budget is spent, or none is left.</summary>
     public void ApplySlice(long budget, TurnBudget? time)
     {
+        Invariant.Holds(!IsHalted && !_isDiscarded, $"{Shard} applies entries while it is out of service");
         if (_steps.IsActive && !_steps.TryFinish())
         {
             Probes.Deferred.Hit();
@@ -162,6 +163,7 @@ internal sealed partial class Replica
 
     private void Publish(LogPosition position)
     {
+        Invariant.Holds(!_steps.IsActive && !_applier.IsPaused, $"a half-applied entry follows {position}");
         _machine.Finish(_engine);
         _engine.Publish(position);
         _restore.Published();

@@ -21,7 +21,7 @@ internal sealed partial class Replica
     private readonly EngineKeys _keys;
     private readonly IStateMachine _machine;
     private readonly IClusterMachine? _cluster; // The same object as _machine, if it implements this interface.
-    private readonly Queue<LogEntry> _committed = [];
+    private readonly Queue<LogEntry> _committed = []; // Invariant: consecutive, and not yet applied in full.
     private readonly List<LogEntry> _toPrefetch = []; // Appended entries whose data is yet to be prefetched.
     private readonly ByteWriter _scratch = new();
     private readonly RaftCore _raft;
@@ -46,10 +46,10 @@ internal sealed partial class Replica
     private readonly EngineJobs _jobs;
     private readonly FirstShardWatch _firstShard;
     private readonly ReplicaQuarantine _quarantine;
-    private StorageEngine _engine;
-    private int _generation;
-    private LogPosition? _resetLogAt;
-    private LogIndex _flushRequestedAt;
+    private StorageEngine _engine; // Invariant: its applied index never falls, and is at most Raft's commit index.
+    private int _generation; // Invariant: it rises with each installed snapshot.
+    private LogPosition? _resetLogAt; // Set while opening, if the engine is ahead of the log.
+    private LogIndex _flushRequestedAt; // The applied index at the last request for a flush.
     private bool _isDiscarded;
     private bool _isHeartbeatDue; // The next heartbeats are periodic ones, and go in urgent frames.
     private long _forgottenBefore;

@@ -156,6 +156,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
         _forgottenAtCheck = machine.Forgotten;
         _wantsFirstCheck = false;
         (StateCheck check, IStateHasher hasher) = (LastCheck!, machine.NewHasher());
+        Invariant.Holds(check.At == replica.Applied, $"the check of {check.At} would hash {replica.Applied}");
         if (check.Format != hasher.Format) { return; } // Another release began the check with another hash algorithm.
         _hashing = new(check.At, hasher, replica.Engine.OpenReadView());
     }

@@ -62,6 +62,7 @@ internal sealed class ReplicaReports(
     {
         if (_progress == (raft.LastIndex, raft.DurableIndex, raft.Commit)) { return; }
         _progress = (raft.LastIndex, raft.DurableIndex, raft.Commit);
+        Invariant.Holds(replica.Applied <= raft.Commit, $"applied {replica.Applied}, committed {raft.Commit}");
         loop.Host.Progressed(replica.Shard, _progress.Last, _progress.Durable, _progress.Commit);
     }
 
@@ -73,6 +74,7 @@ internal sealed class ReplicaReports(
         hasNewLeader = leaderChanged && !raft.Leader.IsNone;
         if (!leaderChanged && !roleChanged) { return false; }
         if (hasNewLeader) { _leaderChanges++; }
+        Invariant.Holds(raft.Term >= _reported.Term, $"the term falls from {_reported.Term} to {raft.Term}");
         _reported = (raft.Term, raft.Leader, raft.Role);
         (ShardId shard, string detail) = (replica.Shard, $"term={raft.Term} replica={replica.Id}");
         if (roleChanged && raft.Role == Role.Leader) { loop.Report(shard, "became-leader", detail); }

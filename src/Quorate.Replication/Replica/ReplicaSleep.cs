@@ -127,6 +127,7 @@ internal sealed class ReplicaSleep(
 
     private void Begin()
     {
+        Invariant.Holds(!IsAsleep, $"{replica.Shard} has slept since tick {_sinceTick}");
         IsAsleep = true;
         _sinceTick = _checkedTick = loop.Now;
         _sinceAge = loop.Age;

@@ -17,9 +17,12 @@ internal sealed class SnapshotReceiver
     private readonly long _total;
     private readonly Queue<SnapshotChunk> _waiting = [];
     private readonly long _windowBytes;
+
+    // Offsets in the concatenation of all files. Invariant: _written <= _enqueued <= _total, and _waiting holds the
+    // bytes between the first two, in order.
     private long _enqueued;
     private long _written;
-    private bool _isWorking;
+    private bool _isWorking; // Invariant: at most one job runs at a time.
     private bool _isCreated;
     private bool _isAbandoned;
 
@@ -85,6 +88,9 @@ internal sealed class SnapshotReceiver
         }
         else if (_waiting.TryPeek(out SnapshotChunk chunk))
         {
+            Invariant.Holds(
+                chunk.Offset == _written && _enqueued <= _total,
+                $"a chunk at {chunk.Offset} follows {_written}; {_enqueued} of {_total} bytes have arrived");
             Work("write", () => Write(chunk), () =>
             {
                 _waiting.Dequeue();
@@ -93,6 +99,8 @@ internal sealed class SnapshotReceiver
         }
         else if (_written == _total && !IsFinishing)
         {
+            Invariant.Holds(
+                _written == _enqueued && _enqueued == _total, $"{_written} written, {_enqueued} of {_total} received");
             IsFinishing = true;
             Work("verify", Finish, () => _transfers.Received(this));
         }
@@ -100,6 +108,7 @@ internal sealed class SnapshotReceiver
 
     private void Work(string name, Action run, Action done)
     {
+        Invariant.Holds(!_isWorking, $"the job {name} would run beside another");
         _isWorking = true;
         _replica.ReceivingJobs++;
         _replica.Run(new FileJob($"{Offer.Shard} snapshot {name}", run, failure =>

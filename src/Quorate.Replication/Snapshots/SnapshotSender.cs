@@ -19,6 +19,8 @@ internal sealed class SnapshotSender
     private readonly string _directory;
     private readonly long _total;
     private readonly long _beganTick;
+
+    // Offsets in the concatenation of all files. Invariant: 0 <= _acknowledged <= _next <= _total.
     private long _acknowledged;
     private long _next;
     private bool _accepted;
@@ -109,6 +111,9 @@ internal sealed class SnapshotSender
 
     private void ReadNext()
     {
+        Invariant.Holds(
+            _acknowledged >= 0 && _acknowledged <= _next && _next <= _total,
+            $"acknowledged {_acknowledged}, next {_next}, of {_total} bytes");
         int chunkBytes = _replica.Config.SnapshotChunkBytes;
         if (IsOver || IsUnreadable || !_accepted || _isReading || _next >= _total || _next - _acknowledged >= (long)WindowChunks * chunkBytes) { return; }
         _isHeldBack = !_transfers.MaySend(chunkBytes);

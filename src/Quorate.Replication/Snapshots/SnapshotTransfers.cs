@@ -14,8 +14,10 @@ internal sealed class SnapshotTransfers(
 {
     private const long ReserveBytes = 256L * 1024 * 1024;
 
-    private readonly List<SnapshotSender> _senders = [];
+    private readonly List<SnapshotSender> _senders = []; // Invariant: at most one for each follower.
     private SnapshotReceiver? _receiver;
+
+    // A complete snapshot while Raft decides on it. Invariant: its generation and its index are above those in use.
     private (StorageEngine Engine, int Generation, LogPosition Position)? _received;
     private NodeId _receiverFrom;
     private ulong _tooLarge; // The last stream that did not fit on the disk.
@@ -75,6 +77,9 @@ internal sealed class SnapshotTransfers(
             }
 
             EngineCheckpoint checkpoint = replica.Engine.OpenCheckpoint();
+            Invariant.Holds(
+                checkpoint.Position.Index <= raft.Commit,
+                $"a snapshot at {checkpoint.Position} is ahead of the commit index {raft.Commit}");
             var offer = new SnapshotOffer(
                 replica.Shard, machineId, replica.Id, to, raft.Term, loop.NextStream(), checkpoint.Position,
                 checkpoint.Files, checkpoint.Manifest);
@@ -235,6 +240,7 @@ internal sealed class SnapshotTransfers(
     /// <summary>Passes a complete and verified snapshot to Raft, and reports the result to the leader.</summary>
     public void Received(SnapshotReceiver receiver)
     {
+        Invariant.Holds(receiver == _receiver, $"the abandoned generation {receiver.Generation} is complete");
         _receiver = null;
         SnapshotOffer offer = receiver.Offer;
         int generation = receiver.Generation;
@@ -287,6 +293,9 @@ internal sealed class SnapshotTransfers(
         Invariant.Holds(
             _received is { } r && r.Position == position, $"took {position}, received {_received?.Position}");
         (StorageEngine engine, int generation, _) = _received!.Value;
+        Invariant.Holds(
+            generation > replica.Generation && position.Index > replica.Applied,
+            $"generation {generation} at {position} replaces {replica.Generation} at {replica.Applied}");
         _received = null;
         CloseSenders();
         return (engine, generation);

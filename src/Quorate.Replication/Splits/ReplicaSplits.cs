@@ -254,6 +254,9 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
 
     private void Store(ShardSplit split)
     {
+        Invariant.Holds(
+            _last is null || (_last.IsOpen ? split.Child == _last.Child : split.Child.Value > _last.Child.Value),
+            $"the split into {split.Child} replaces {_last}");
         _last = split;
         split.Write(Engine);
         string state = split.State.ToString().ToLowerInvariant();

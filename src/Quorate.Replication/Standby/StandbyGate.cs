@@ -97,6 +97,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// <summary>Queues a committed entry.</summary>
     public void Enqueue(in LogEntry entry)
     {
+        Invariant.Holds(committed.Count == 0 || entry.Index == _newest.Next, $"entry {entry.Index} follows {_newest}");
         if (committed.Count == 0) { (_queuedBytes, _admittedBytes) = (0, 0); }
         committed.Enqueue(entry);
         if (AwaitsChunks && entry.Index > _saved) { Chunks!.Add(entry); }
@@ -194,6 +195,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// <param name="durable">Runs on the replica's loop once the disk has dropped them too.</param>
     public void Rewind(Action durable)
     {
+        Invariant.Holds(!replica.IsUnfinished, $"the entry after {replica.Applied} is half applied");
         replica.AbandonSnapshot();
         Chunks = ChunkGateOf(replica);
         LogPosition applied = replica.Engine.Applied;

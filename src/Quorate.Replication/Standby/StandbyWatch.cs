@@ -202,6 +202,7 @@ internal sealed class StandbyWatch(NodeCore node)
 
     private void Rewound()
     {
+        Invariant.Holds(_rewinding > 0, $"a rewind ends although none is in progress");
         if (--_rewinding == 0) { Record(new(StandbyState.Sealed)); }
     }
 

@@ -18,6 +18,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
 
     // For the last term that this replica has led: the ticks that it has counted, the ticks that its entries have
     // recorded, and the clock at the end of the inherited log, which is null until that log is applied.
+    // Invariant: the term rises, and the recorded ticks never exceed the counted ones, so no interval counts twice.
     private Term _ledTerm;
     private long _ledTicks;
     private long _sentTicks;
@@ -108,6 +109,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     public bool BeginTerm()
     {
         if (replica.Term == _ledTerm) { return false; }
+        Invariant.Holds(replica.Term > _ledTerm, $"it leads term {replica.Term} after {_ledTerm}");
         _ledTerm = replica.Term;
         _ledTicks = -1; // The first tick ends an interval that began before the replica led, so it does not count.
         _sentTicks = 0;
@@ -135,6 +137,9 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     /// <summary>The leader has appended an entry with the times of <see cref="TimeForEntry"/>.</summary>
     public void Proposed(LogIndex index, HybridTime stamp, bool withTimer)
     {
+        Invariant.Holds(
+            _ledTerm == replica.Term && _sentTicks >= 0 && _sentTicks <= Math.Max(0, _ledTicks),
+            $"term {replica.Term} has recorded {_sentTicks} of the {_ledTicks} ticks of term {_ledTerm}");
         LastStamp = stamp;
         _lastProposal = (replica.Term, Missed);
         _sentTicks = Math.Max(0, _ledTicks);

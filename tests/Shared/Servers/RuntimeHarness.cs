@@ -79,6 +79,7 @@ internal sealed class Nodes : IDisposable
         Node = new NodeConfig
         {
             OverwritesFreedPayloads = true,
+            VerifiesCounters = true,
             Cluster = PeerEnd.Cluster,
             Node = new NodeId((ulong)node),
             Bootstrap =
