@@ -72,7 +72,7 @@ internal sealed class LeaderQueue(
             request.SentTick = long.MaxValue / 2;
             if (order.Has(command)) { continue; }
             request.Copies++;
-            Enqueue(command, NodeId.None);
+            Enqueue(new(command, NodeId.None, request));
             if (request is not HostRequest { GoesFirst: true }) { continue; }
             for (int i = 1; i < _small.Count; i++) { _small.Enqueue(_small.Dequeue()); }
         }
@@ -83,9 +83,10 @@ internal sealed class LeaderQueue(
     public bool TryAddForwarded(in QueuedCommand command, NodeId origin)
     {
         if (raft.Role != Role.Leader || replica.IsHalted || !order.Allows(command)) { return false; }
+        if (order.Has(command)) { return true; }
 
         // The command is copied, because it outlives the connection's frame buffer.
-        if (!order.Has(command)) { Enqueue(command with { Command = ByteArrays.Copy(command.Command.Span) }, origin); }
+        Enqueue(new(command with { Command = ByteArrays.Copy(command.Command.Span) }, origin, Request: null));
         return true;
     }
 
@@ -120,9 +121,9 @@ internal sealed class LeaderQueue(
     /// <summary>Replaces the oldest membership command with an ordinary command that changes no member.</summary>
     public void RefuseMemberCommand(in QueuedCommand ordinary)
     {
-        NodeId origin = _members.Peek().Origin;
+        Item refused = _members.Peek();
         RemoveMemberCommand();
-        Enqueue(ordinary, origin, isOrdinary: true);
+        Enqueue(refused with { Command = ordinary }, isOrdinary: true);
         _isRefusalQueued = true;
     }
 
@@ -145,13 +146,13 @@ internal sealed class LeaderQueue(
     {
         while (_small.TryDequeue(out Item queued) || _large.TryDequeue(out queued) || _members.TryDequeue(out queued))
         {
+            ReleaseCopy(queued.Request);
             if (queued.Origin != NodeId.None)
             {
                 Refuse(queued.Origin, queued.Command.Sequence);
             }
             else if (proposals.Find(queued.Command.Session, queued.Command.Sequence) is { } request)
             {
-                request.Copies--;
                 proposals.SendAgainSoon(request);
             }
         }
@@ -175,6 +176,13 @@ internal sealed class LeaderQueue(
         _refused.Clear();
     }
 
+    private static void ReleaseCopy(ProposeRequest? request)
+    {
+        if (request is null) { return; }
+        Invariant.Holds(request.Copies > 0, $"request {request.Sequence} has no queued copy");
+        request.Copies--;
+    }
+
     private void CheckSizes()
     {
         int count = _small.Count + _large.Count + _members.Count;
@@ -191,14 +199,15 @@ internal sealed class LeaderQueue(
         Invariant.Holds((bytes, large) == (Bytes, LargeBytes), $"found {(bytes, large)}, kept {(Bytes, LargeBytes)}");
     }
 
-    private void Enqueue(in QueuedCommand command, NodeId origin, bool isOrdinary = false)
+    private void Enqueue(in Item item, bool isOrdinary = false)
     {
+        QueuedCommand command = item.Command;
         bool isJudged = !isOrdinary && replica.MemberChanges.IsMemberCommand(command.Command);
         bool isHeld = !isOrdinary && IsPaused && replica.IsPausable(command.Command.Span);
         bool isLarge = !isJudged &&
             (isHeld || command.Command.Length > MaxSmallBytes || order.Follows(command, CommandPlace.LargeQueue));
         order.Place(command, isLarge ? CommandPlace.LargeQueue : CommandPlace.SmallQueue);
-        (isJudged ? _members : isLarge ? _large : _small).Enqueue(new(command, origin));
+        (isJudged ? _members : isLarge ? _large : _small).Enqueue(item);
         Bytes += command.Command.Length;
         if (isLarge) { LargeBytes += command.Command.Length; }
     }
@@ -231,14 +240,11 @@ internal sealed class LeaderQueue(
             if (isLast && _isRefusalQueued) { (_isRefusalQueued, _refusedAt) = (false, position.Index); }
             for (int i = 0; i < count; i++)
             {
-                (QueuedCommand command, NodeId origin) = queue.Dequeue();
+                (QueuedCommand command, _, ProposeRequest? request) = queue.Dequeue();
                 order.Place(command, CommandPlace.Log);
                 Bytes -= command.Command.Length;
                 if (isLarge) { LargeBytes -= command.Command.Length; }
-                if (origin == NodeId.None && proposals.Find(command.Session, command.Sequence) is { } request)
-                {
-                    request.Copies--;
-                }
+                ReleaseCopy(request);
             }
 
             if (raft.UncommittedBytes >= share) { break; }
@@ -252,7 +258,7 @@ internal sealed class LeaderQueue(
         int count = 0;
         long bytes = 0;
         long limit = replica.Buggify("one-command-per-entry") ? 0 : Math.Min(share, loop.Config.MaxEntryBytes);
-        foreach ((QueuedCommand command, _) in queue)
+        foreach ((QueuedCommand command, _, _) in queue)
         {
             if (isLarge && order.Follows(command, CommandPlace.SmallQueue)) { break; }
             bytes += command.Command.Length + EntryPayload.CommandOverhead;
@@ -275,7 +281,7 @@ internal sealed class LeaderQueue(
         EntryPayload.Begin(_head, stamp, elapsed, due, level, count, clock.Outage);
         Memory<byte> entry = payloads.Place(_head.Length + SizeOf(queue, count));
         Span<byte> rest = Append(entry.Span, _head.Written);
-        foreach ((QueuedCommand command, _) in queue)
+        foreach ((QueuedCommand command, _, _) in queue)
         {
             if (count-- == 0) { break; }
             _head.Clear();
@@ -290,7 +296,7 @@ internal sealed class LeaderQueue(
     private static int SizeOf(Queue<Item> queue, int count)
     {
         int bytes = 0;
-        foreach ((QueuedCommand command, _) in queue)
+        foreach ((QueuedCommand command, _, _) in queue)
         {
             if (count-- == 0) { break; }
             bytes += EntryPayload.SizeOf(command);
@@ -306,6 +312,7 @@ internal sealed class LeaderQueue(
         return room[bytes.Length..];
     }
 
-    // The origin is the member that forwarded the command, or none.
-    private readonly record struct Item(QueuedCommand Command, NodeId Origin);
+    // A forwarded command has the member that sent it. A local one has the request whose buffer it uses. The command's
+    // identity cannot find that request, because a guest that arrives again replaces it under the same identity.
+    private readonly record struct Item(QueuedCommand Command, NodeId Origin, ProposeRequest? Request);
 }

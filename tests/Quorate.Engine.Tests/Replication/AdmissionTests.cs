@@ -262,6 +262,36 @@ public sealed class AdmissionTests
         Assert.Equal([RequestOutcome.Done, RequestOutcome.NoSpace, RequestOutcome.TooBusy, RequestOutcome.Done], ended);
     }
 
+    // Goal: a request counts the queued copies of its own buffer, because its owner reuses both once there are none.
+    // Method: a leader appends nothing before its first tick, so the first copy is queued when the second arrives.
+    [Fact]
+    public void A_guest_that_arrives_twice_counts_only_its_own_queued_copy()
+    {
+        var host = new Host();
+        using NodeCore core = Open(host);
+        Settle(core, host);
+        core.Level = FeatureLevel.AgreedTime;
+        var identity = new CommandIdentity(Session: 77, Sequence: 1, LogIndex.Zero);
+        var outcomes = new List<RequestOutcome>();
+        Write[] guests = [new(0, 0, outcomes.Add), new(0, 0, outcomes.Add)];
+        foreach (Write guest in guests)
+        {
+            guest.Identity = identity;
+            core.Propose(guest);
+            Settle(core, host);
+            Assert.Equal(1, guest.Copies);
+        }
+
+        for (int tick = 1; tick <= 200; tick++)
+        {
+            core.SystemLoop.Tick(unixMilliseconds: 10 * tick, milliseconds: 10 * tick);
+            Settle(core, host);
+        }
+
+        Assert.Equal([RequestOutcome.Unknown, RequestOutcome.Done], outcomes);
+        Assert.Equal([0, 0], guests.Select(static guest => guest.Copies));
+    }
+
     // Goal: a node that was started again takes writes at once, however much of its log is still to be applied.
     [Fact]
     public void A_write_is_done_though_the_log_before_it_is_not_applied_yet()
