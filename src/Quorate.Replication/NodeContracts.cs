@@ -342,7 +342,7 @@ public abstract class ProposeRequest
 
     /// <summary>Receives the outcome. It must be fast and must not throw.</summary>
     /// <param name="outcome">What happened.</param>
-    /// <param name="reply">The machine's reply if done. Valid during the call only.</param>
+    /// <param name="reply">The state machine's reply, if the outcome is Done. It is valid only in the call.</param>
     public abstract void Complete(RequestOutcome outcome, ReadOnlySpan<byte> reply);
 
     // The node's bookkeeping for a pending request.

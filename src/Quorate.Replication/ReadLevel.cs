@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>What a <see cref="ReadLevel"/> promises.</summary>
+/// <summary>The guarantee of a <see cref="ReadLevel"/>.</summary>
 public enum ReadKind : byte
 {
     /// <summary>Sees every write that was acknowledged before the read began.</summary>

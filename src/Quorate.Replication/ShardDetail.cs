@@ -4,7 +4,7 @@ using Quorate.Raft;
 
 namespace Quorate.Replication;
 
-/// <summary>What a leader knows of another member of its group.</summary>
+/// <summary>The leader's view of one follower's replication progress.</summary>
 /// <param name="Node">The member.</param>
 /// <param name="Match">The highest index that is known to be replicated there.</param>
 /// <param name="Next">The index of the next entry to send.</param>

@@ -140,7 +140,7 @@ public sealed partial class ShardLoop
     /// <summary>For the system shard that keeps the map: its state has changed.</summary>
     internal void MapPublished(ShardMap map) => _member.MapPublished(map);
 
-    /// <summary>For the cluster's own shard: see <see cref="PlacementRunner.ShareVotes"/>.</summary>
+    /// <summary>For the cluster group: see <see cref="PlacementRunner.ShareVotes"/>.</summary>
     internal bool ShareVotes(Replica keeper, NodeId with = default, NodeId without = default) =>
         _member.Runner is { } runner && Map.Placements is { } table && runner.ShareVotes(keeper, table, with, without);
 

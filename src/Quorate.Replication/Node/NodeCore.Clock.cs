@@ -5,7 +5,7 @@ namespace Quorate.Replication;
 /// <summary>Connects the <see cref="AgreedClock"/> to the other members and to the loops.</summary>
 public sealed partial class NodeCore : IClockSurroundings
 {
-    private long _lastStampAtOpening; // Of the data loops' replicas, which the clock cannot read later.
+    private long _lastStampAtOpening; // Covers the data loops' replicas, which the clock cannot read later.
 
     /// <summary>The date on which the cluster's voters agree.</summary>
     public AgreedClock Clock { get; }

@@ -214,7 +214,7 @@ public sealed record NodeFacts(MemberTraits Traits)
     /// <summary>The member's last load report; null before the first.</summary>
     public NodeLoad? Load { get; init; }
 
-    /// <summary>What it has last reported about its replicas as a standby member.</summary>
+    /// <summary>A standby member's last report of its replicas.</summary>
     internal IReadOnlyDictionary<ShardId, StandbyCopy> Copies { get; init; } =
         ImmutableSortedDictionary<ShardId, StandbyCopy>.Empty;
 
@@ -252,7 +252,7 @@ public sealed record PlacementLimits
     /// <summary>The maximum disk usage of a node after it has received a replica. Default: 75.</summary>
     public int ReceivePercent { get; init; } = 75;
 
-    /// <summary>The same for the repair of a volume, if no member would stay below that. Default: 95.</summary>
+    /// <summary>The higher limit for the repair of a volume, if no member meets the usual one. Default: 95.</summary>
     public int VolumeRepairPercent { get; init; } = 95;
 
     /// <summary>How far a node may deviate from its share before replicas move, in percent. Default: 5.</summary>

@@ -56,7 +56,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
     private static bool IsOutageOf(PlacementTable table, ImmutableArray<NodeFacts> nodes)
     {
         if (!nodes.Any(static node => node.IsLost)) { return false; }
-        HashSet<NodeId> holders = // Of shards with a replication factor. Other shards wait for a member's removal.
+        HashSet<NodeId> holders = // Only shards with a replication factor are rebuilt, so only they count.
             [.. table.All.Where(static shard => shard.Copies > 0).SelectMany(static shard => shard.Wanted).Where(static placement => placement.Part != ReplicaPart.None).Select(static placement => placement.Node)];
         NodeFacts[] silent = [.. nodes.Where(node => !node.IsHeard && node.Mode != MemberMode.Maintenance && holders.Contains(node.Node))];
         int deadZones = nodes.GroupBy(static node => node.Traits.Zone.Split('/')[0], StringComparer.Ordinal).Count(zone => zone.All(silent.Contains));

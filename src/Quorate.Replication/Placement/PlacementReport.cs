@@ -47,7 +47,7 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// <summary>Where the replicas of the standby region are.</summary>
     public StandbyLayout Standby => new(_withStandby, Keyspaces);
 
-    /// <summary>What is to be done next in the standby region.</summary>
+    /// <summary>The planner's next steps in the standby region.</summary>
     public ImmutableArray<PlacementStep> StandbySteps => new StandbyPlan(_withStandby, Nodes, Keyspaces).Make(Limits);
 
     /// <summary>The keyspaces, which show what shards are sites.</summary>

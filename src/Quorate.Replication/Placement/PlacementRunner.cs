@@ -37,8 +37,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     public IReadOnlySet<ShardId> Resting => _resting.Keys.ToHashSet();
 
     /// <summary>
-    /// True if this node leads the cluster's group, and knows who is reachable. Every member counts as reachable for
-    /// one election timeout, even one that has long been dead.
+    /// True if this node leads the cluster group, and knows which members are reachable. Every member counts as
+    /// reachable for one election timeout, even one that has long been dead.
     /// </summary>
     public bool IsPlanning => _isLeading && node.Now - _leadingSince > node.Config.Raft.ElectionTicks;
 

@@ -183,7 +183,7 @@ internal sealed class PlanDraft
             .Select(static node => node.Facts.Node).FirstOrDefault(NodeId.None);
     }
 
-    /// <summary>What a member would hold of a label's shards with further units, in proportion to its weight.</summary>
+    /// <summary>A member's load from a label's shards plus further units, relative to its weight.</summary>
     public Int128 LoadWith(NodeId node, long units, string label) =>
         (Int128)(_nodes[node].UnitsOf(label) + units) * 1000 / _nodes[node].Facts.Traits.Weight;
 

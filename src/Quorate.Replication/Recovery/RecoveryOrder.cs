@@ -3,7 +3,7 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>What one survivor is to do next. An order may be lost, repeated or late.</summary>
+/// <summary>The next steps for one survivor. An order may be lost, repeated or late.</summary>
 /// <param name="Member">The survivor.</param>
 public sealed record RecoveryOrder(NodeId Member)
 {

@@ -20,7 +20,7 @@ internal sealed class ReplicaRecovery(Replica replica, RaftCore raft)
     /// <summary>Notes that the replica applies a forced change.</summary>
     public void NoteForced(LogIndex index) => _forcedAt = index;
 
-    /// <summary>What recovery must know of this replica.</summary>
+    /// <summary>Describes this replica for the recovery planner.</summary>
     public ReplicaSurvey Survey()
     {
         SortedList<ReplicaId, NodeId> places = replica.Members.CopyPlaces();

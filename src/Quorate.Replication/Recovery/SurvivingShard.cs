@@ -4,7 +4,7 @@ using Quorate.Raft;
 
 namespace Quorate.Replication;
 
-/// <summary>What is left of one shard: whether it has a quorum, which replica is best, and who would vote.</summary>
+/// <summary>The surviving replicas of one shard: whether they are a quorum, which is best, and which vote.</summary>
 internal sealed class SurvivingShard
 {
     private readonly ReplicaSurvey[] _logs; // The best comes first.

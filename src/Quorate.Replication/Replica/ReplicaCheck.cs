@@ -21,7 +21,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
     private long _checkTick;
     private long _forgottenAtCheck;
 
-    /// <summary>What the checks have found so far.</summary>
+    /// <summary>The results of the checks so far.</summary>
     public CheckCounts Counts { get; private set; }
 
     /// <summary>True if no check is in progress.</summary>

@@ -9,7 +9,7 @@ namespace Quorate.Replication;
 internal sealed class TakeoverWait(NodeCore node)
 {
     private bool _isCleared;
-    private LogIndex _changedAt; // The entry that last changed who is a standby member; zero once it is flushed.
+    private LogIndex _changedAt; // The entry that last changed the standby members; zero once it is flushed.
 
     /// <summary>True while a takeover cannot be ruled out. Any one standby member can take over alone.</summary>
     public bool IsPending => !_isCleared && !node.Map.IsStandby(node.Config.Node)

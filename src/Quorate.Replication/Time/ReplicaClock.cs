@@ -32,7 +32,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     /// <summary>The time as of the last applied entry, in milliseconds.</summary>
     public long Applied { get; private set; }
 
-    /// <summary>What the shard's clock shows now, as far as this replica knows.</summary>
+    /// <summary>This replica's estimate of the shard's clock.</summary>
     public long Estimate => OfLeader ?? (Applied + ((replica.Now - _appliedTick) * TickMilliseconds));
 
     /// <summary>The current time; null unless this replica is the leader and has applied the inherited log.</summary>
