@@ -3,14 +3,14 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The replicas that wait to apply entries. It serves the keyspace that has used the least time for its weight, however
-/// many shards that has (start-time fair queueing; Goyal, Vin and Cheng, 1996).
+/// The replicas that wait to apply entries. The queue serves the keyspace that has used the least time for its weight,
+/// regardless of its number of shards (start-time fair queueing; Goyal, Vin and Cheng, 1996).
 /// </summary>
 internal sealed class ApplyQueue
 {
     private readonly Dictionary<ShardId, Account> _accounts = [];
     private readonly PriorityQueue<Account, (long Used, long Order)> _waiting = new();
-    private Account? _serving;
+    private Account? _serving; // Invariant: it is set only between Take and Charge.
     private long _virtualTime;
     private long _order;
 
@@ -27,7 +27,7 @@ internal sealed class ApplyQueue
         account.Replicas.Enqueue(replica);
         if (account.Replicas.Count > 1) { return; }
 
-        // A keyspace saves up no time while it is idle.
+        // A keyspace earns no credit while it is idle.
         account.Used = Math.Max(account.Used, _virtualTime);
         account.Weight = keyspaces.LimitsOf(keyspace).Weight;
         _waiting.Enqueue(account, (account.Used, _order++));
@@ -36,6 +36,7 @@ internal sealed class ApplyQueue
     /// <summary>Takes the next replica. <see cref="Charge"/> must follow before any other call.</summary>
     public Replica Take()
     {
+        Invariant.Holds(_serving is null, $"the previous replica was not charged");
         _serving = _waiting.Dequeue();
         _virtualTime = _serving.Used;
         Replica replica = _serving.Replicas.Dequeue();
@@ -47,11 +48,12 @@ internal sealed class ApplyQueue
     public void Charge(long microseconds)
     {
         Account account = _serving!;
+        _serving = null;
         account.Used += microseconds * KeyspaceLimits.DefaultWeight / account.Weight;
         if (account.Replicas.Count > 0) { _waiting.Enqueue(account, (account.Used, _order++)); }
     }
 
-    /// <summary>Forgets the keyspaces that do not wait.</summary>
+    /// <summary>Drops the accounts of keyspaces that have no waiting replica.</summary>
     public void Trim()
     {
         foreach ((ShardId keyspace, Account account) in _accounts)

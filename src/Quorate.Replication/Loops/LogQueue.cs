@@ -1,3 +1,5 @@
+using Quorate.Core;
+
 namespace Quorate.Replication;
 
 /// <summary>
@@ -15,7 +17,7 @@ public sealed class LogQueue(NodeConfig config)
     /// <summary>The number of waiting batches.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Their size.</summary>
+    /// <summary>The total size of the waiting batches.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>Adds a batch.</summary>
@@ -29,7 +31,7 @@ public sealed class LogQueue(NodeConfig config)
     public void Take(List<LogBatch> taken)
     {
         while (_system.Count > 0) { Move(_system, taken); }
-        for (long least = Bytes - config.SyncBytes; Count > 0 && Bytes > least; _next = (_next + 1) % _data.Length)
+        for (long minLeft = Bytes - config.SyncBytes; Count > 0 && Bytes > minLeft; _next = (_next + 1) % _data.Length)
         {
             if (_data[_next].Count > 0) { Move(_data[_next], taken); }
         }
@@ -39,6 +41,7 @@ public sealed class LogQueue(NodeConfig config)
     {
         LogBatch batch = from.Dequeue();
         (Count, Bytes) = (Count - 1, Bytes - batch.Records.Bytes);
+        Invariant.Holds(Count == 0 ? Bytes == 0 : Bytes >= 0, $"{Count} waiting batches have {Bytes} bytes");
         taken.Add(batch);
     }
 }

@@ -4,18 +4,19 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Moves the records of members and keyspaces from the first shard to the cluster's own group, once all members know how. Remembers no step: whoever leads compares, and
-/// proposes the next one. ClusterMove.md has the steps, and why a crash between any two of them does no harm.
+/// Moves the member and keyspace records from the first shard to the cluster group, once all members support that. It
+/// stores no progress: each leader derives the next step from the state of the two groups. ClusterMove.md lists the
+/// steps, and explains why a crash between any two of them is safe.
 /// </summary>
 internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
 {
-    /// <summary>A tick has passed.</summary>
+    /// <summary>Proposes the next step of the move, if one is due.</summary>
     public void Tick()
     {
         if (node.Config.ClusterMachine == 0 || node.IsStopping) { return; }
         if (node.Level >= FeatureLevel.Placements && node.Map is { Placements: null } map && map.Keeper == ShardId.Cluster && node.Find(ShardId.Cluster) is { Role: Role.Leader } keeping)
         {
-            keeping.AskToMove(HostCommand.BeginPlacements);
+            keeping.ProposeStep(HostCommand.BeginPlacements);
         }
 
         if (node.Find(ShardId.First) is not { IsBlank: false, IsHalted: false } first) { return; }
@@ -23,7 +24,7 @@ internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
         bool isFirstLed = first.Role == Role.Leader;
         if (state == ClusterRecordsState.Kept)
         {
-            if (isFirstLed && node.Level >= FeatureLevel.ClusterGroup) { first.AskToMove(HostCommand.Freeze); }
+            if (isFirstLed && node.Level >= FeatureLevel.ClusterGroup) { first.ProposeStep(HostCommand.Freeze); }
             return;
         }
 
@@ -39,18 +40,19 @@ internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
         if (state == ClusterRecordsState.Given && node.Find(ShardId.Cluster) is
             { ClusterRecords.State: ClusterRecordsState.Awaited, CanChangeMembers: true } recovered)
         {
-            recovered.AskToMove(first.Adoption);
+            recovered.ProposeStep(first.Adoption);
         }
 
         if (state != ClusterRecordsState.Frozen) { return; }
         if (node.Map.Keeper == ShardId.Cluster)
         {
-            if (isFirstLed) { first.AskToMove(HostCommand.Give); }
+            if (isFirstLed) { first.ProposeStep(HostCommand.Give); }
         }
         else if (node.Find(ShardId.Cluster) is { Role: Role.Leader } cluster && !cluster.Membership.IsJoint
             && GroupChange.IsDone(cluster.Members.Placements, first.Members.Placements))
         {
-            cluster.AskToMove(first.Adoption); // With the learners, who have joined it like a keyspace's group.
+            // The learners have joined the new group too, as they join a keyspace's group.
+            cluster.ProposeStep(first.Adoption);
         }
     }
 }

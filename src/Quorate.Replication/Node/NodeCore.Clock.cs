@@ -5,7 +5,7 @@ namespace Quorate.Replication;
 /// <summary>Connects the <see cref="AgreedClock"/> to the other members and to the loops.</summary>
 public sealed partial class NodeCore : IClockSurroundings
 {
-    private long _lastStampAtOpening; // Of the data loops' replicas, which the clock cannot read later.
+    private long _lastStampAtOpening; // Covers the data loops' replicas, which the clock cannot read later.
 
     /// <summary>The date on which the cluster's voters agree.</summary>
     public AgreedClock Clock { get; }
@@ -25,7 +25,7 @@ public sealed partial class NodeCore : IClockSurroundings
         if (Clock.State is var state && state != View.Clock) { Publish(View with { Clock = state }); }
     }
 
-    // A member that starts alone stamps the shards that need no other vote by its own clock, so those prove nothing.
+    // A member that starts alone timestamps its single-voter shards by its own clock, so those prove nothing.
     private long LastStampOf(IEnumerable<Replica> replicas) => replicas
         .Where(replica => replica.Members.NodesOfVoters.Any(voter => voter != Config.Node))
         .Select(static replica => replica.LastStamp.UnixMilliseconds).DefaultIfEmpty().Max();

@@ -5,8 +5,8 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The commands that wait at the leader for a place in the log: its own and forwarded ones. It packs them into entries,
-/// small commands before large ones. Commands about members wait apart, until the replica has judged them.
+/// The commands that wait at the leader to be appended, both its own and forwarded ones. The queue packs them into
+/// entries, small commands before large ones. Membership commands wait separately until they are validated.
 /// </summary>
 /// <remarks>
 /// While a backup pauses writes, they join the queue of large commands, and that queue waits. The rules that keep a
@@ -14,26 +14,28 @@ namespace Quorate.Replication;
 /// </remarks>
 internal sealed class LeaderQueue(
     ShardLoop loop, Replica replica, RaftCore raft, IStateMachine machine, ProposalQueue proposals, OrderGate order,
-    WriteThrottle throttle, ReplicaClock clock, PayloadRoom payloads)
+    WriteThrottle throttle, ReplicaClock clock, PayloadArena payloads)
 {
-    /// <summary>A command of more bytes is large.</summary>
+    /// <summary>The size above which a command counts as large.</summary>
     public const int MaxSmallBytes = 64 * 1024;
 
+    // Invariant: Bytes is the size of the commands in all three queues, and LargeBytes that of those in _large.
     private readonly Queue<Item> _small = [];
     private readonly Queue<Item> _large = [];
     private readonly Queue<Item> _members = [];
     private readonly List<(NodeId Origin, ulong Sequence)> _refused = [];
-    private readonly ByteWriter _head = new(); // Of an entry, or of one command.
+    private readonly ByteWriter _head = new(); // The header of an entry or of one command.
 
-    // A refused change of members is an ordinary command in the log. Until it is applied here, a second copy is not
-    // recognized, and must not be judged differently. It first waits in the queue, then in the entry at this index.
+    // A refused membership change enters the log as an ordinary command. Until it is applied here, a duplicate is not
+    // detected, and must not be validated with another result. It is first in the queue, then in the entry at this
+    // index.
     private bool _isRefusalQueued;
     private LogIndex _refusedAt;
 
     /// <summary>The size of all commands that wait.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>The size of those in the queue of large commands.</summary>
+    /// <summary>The size of the commands in the large queue.</summary>
     public long LargeBytes { get; private set; }
 
     /// <summary>The size of the commands that have left the queues and are not committed yet.</summary>
@@ -66,10 +68,11 @@ internal sealed class LeaderQueue(
                 continue;
             }
 
-            request.SentTick = long.MaxValue / 2; // It is in our own log; only a change of leader can lose it.
+            // The command goes into the local log, so only a change of leader can lose it.
+            request.SentTick = long.MaxValue / 2;
             if (order.Has(command)) { continue; }
             request.Copies++;
-            Enqueue(command, NodeId.None);
+            Enqueue(new(command, NodeId.None, request));
             if (request is not HostRequest { GoesFirst: true }) { continue; }
             for (int i = 1; i < _small.Count; i++) { _small.Enqueue(_small.Dequeue()); }
         }
@@ -80,9 +83,10 @@ internal sealed class LeaderQueue(
     public bool TryAddForwarded(in QueuedCommand command, NodeId origin)
     {
         if (raft.Role != Role.Leader || replica.IsHalted || !order.Allows(command)) { return false; }
+        if (order.Has(command)) { return true; }
 
-        // The frame's buffer is the connection's; the command waits longer than that.
-        if (!order.Has(command)) { Enqueue(command with { Command = ByteArrays.Copy(command.Command.Span) }, origin); }
+        // The command is copied, because it outlives the connection's frame buffer.
+        Enqueue(new(command with { Command = ByteArrays.Copy(command.Command.Span) }, origin, Request: null));
         return true;
     }
 
@@ -90,8 +94,8 @@ internal sealed class LeaderQueue(
     public void Refuse(NodeId origin, ulong sequence) => _refused.Add((origin, sequence));
 
     /// <summary>
-    /// Keeps a command that its member has given up from entering the log behind later ones. If one is queued, all
-    /// commands are given back, and the others are sent again.
+    /// Keeps a command that has timed out at its member from entering the log after later ones. If such a command is
+    /// queued, all commands are returned to their senders, which send the others again.
     /// </summary>
     public void DropGivenUp(ulong session, ulong sequence)
     {
@@ -102,30 +106,31 @@ internal sealed class LeaderQueue(
     /// <summary>Forgets the place of a command whose entry is being applied.</summary>
     public void Applying(ulong session, ulong sequence) => order.Forget(session, sequence);
 
-    /// <summary>The oldest command about members, or null.</summary>
+    /// <summary>Returns the oldest membership command, or null.</summary>
     public QueuedCommand? PeekMemberCommand() => _members.TryPeek(out Item queued) ? queued.Command : null;
 
-    /// <summary>The number of commands about members that wait.</summary>
+    /// <summary>The number of waiting membership commands.</summary>
     public int MemberCommandCount => _members.Count;
 
-    /// <summary>Moves the oldest command about members behind the others.</summary>
+    /// <summary>Moves the oldest membership command to the end of its queue.</summary>
     public void PostponeMemberCommand() => _members.Enqueue(_members.Dequeue());
 
-    /// <summary>Removes the oldest command about members, which now travels in a membership entry.</summary>
+    /// <summary>Removes the oldest membership command, which was appended in a membership entry.</summary>
     public void RemoveMemberCommand() => Bytes -= _members.Dequeue().Command.Command.Length;
 
-    /// <summary>Replaces the oldest command about members by an ordinary command that changes no member.</summary>
+    /// <summary>Replaces the oldest membership command with an ordinary command that changes no member.</summary>
     public void RefuseMemberCommand(in QueuedCommand ordinary)
     {
-        NodeId origin = _members.Peek().Origin;
+        Item refused = _members.Peek();
         RemoveMemberCommand();
-        Enqueue(ordinary, origin, isOrdinary: true);
+        Enqueue(refused with { Command = ordinary }, isOrdinary: true);
         _isRefusalQueued = true;
     }
 
     /// <summary>Appends as many entries to the log as Raft, the throttle and the keyspace's window allow.</summary>
     public void Propose()
     {
+        CheckSizes();
         if (loop.AwaitsTime || clock.AwaitsTick) { return; }
         long share = loop.Windows.ShareOf(replica, Bytes + raft.UncommittedBytes);
         bool hasRoom = raft.UncommittedBytes < share;
@@ -141,13 +146,13 @@ internal sealed class LeaderQueue(
     {
         while (_small.TryDequeue(out Item queued) || _large.TryDequeue(out queued) || _members.TryDequeue(out queued))
         {
+            ReleaseCopy(queued.Request);
             if (queued.Origin != NodeId.None)
             {
                 Refuse(queued.Origin, queued.Command.Sequence);
             }
             else if (proposals.Find(queued.Command.Session, queued.Command.Sequence) is { } request)
             {
-                request.Copies--;
                 proposals.SendAgainSoon(request);
             }
         }
@@ -171,14 +176,38 @@ internal sealed class LeaderQueue(
         _refused.Clear();
     }
 
-    private void Enqueue(in QueuedCommand command, NodeId origin, bool isOrdinary = false)
+    private static void ReleaseCopy(ProposeRequest? request)
     {
+        if (request is null) { return; }
+        Invariant.Holds(request.Copies > 0, $"request {request.Sequence} has no queued copy");
+        request.Copies--;
+    }
+
+    private void CheckSizes()
+    {
+        int count = _small.Count + _large.Count + _members.Count;
+        Invariant.Holds(
+            LargeBytes >= 0 && LargeBytes <= Bytes && (count > 0 || Bytes == 0),
+            $"{count} queued commands have {Bytes} bytes, {LargeBytes} in the large queue");
+        if (loop.Config.VerifiesCounters && count > 0) { VerifySizes(); }
+    }
+
+    private void VerifySizes()
+    {
+        long large = _large.Sum(static item => (long)item.Command.Command.Length);
+        long bytes = large + _small.Concat(_members).Sum(static item => (long)item.Command.Command.Length);
+        Invariant.Holds((bytes, large) == (Bytes, LargeBytes), $"found {(bytes, large)}, kept {(Bytes, LargeBytes)}");
+    }
+
+    private void Enqueue(in Item item, bool isOrdinary = false)
+    {
+        QueuedCommand command = item.Command;
         bool isJudged = !isOrdinary && replica.MemberChanges.IsMemberCommand(command.Command);
         bool isHeld = !isOrdinary && IsPaused && replica.IsPausable(command.Command.Span);
         bool isLarge = !isJudged &&
             (isHeld || command.Command.Length > MaxSmallBytes || order.Follows(command, CommandPlace.LargeQueue));
         order.Place(command, isLarge ? CommandPlace.LargeQueue : CommandPlace.SmallQueue);
-        (isJudged ? _members : isLarge ? _large : _small).Enqueue(new(command, origin));
+        (isJudged ? _members : isLarge ? _large : _small).Enqueue(item);
         Bytes += command.Command.Length;
         if (isLarge) { LargeBytes += command.Command.Length; }
     }
@@ -190,7 +219,7 @@ internal sealed class LeaderQueue(
         while ((queue.Count > 0 || (clock.WantsEntry && !isLarge)) && throttle.HasRoom(isLarge))
         {
             int count = CountForEntry(queue, isLarge, share);
-            if (isLarge && count == 0) { return true; } // Its predecessor is throttled.
+            if (isLarge && count == 0) { return true; } // The predecessor of the first command is throttled.
             HybridTime stamp = clock.NextStamp(loop.StampMilliseconds, loop.View.Clock.IsConfirmed);
 
             // The commands that wait here came before the timer, so the timer must not overtake them into an earlier
@@ -211,14 +240,11 @@ internal sealed class LeaderQueue(
             if (isLast && _isRefusalQueued) { (_isRefusalQueued, _refusedAt) = (false, position.Index); }
             for (int i = 0; i < count; i++)
             {
-                (QueuedCommand command, NodeId origin) = queue.Dequeue();
+                (QueuedCommand command, _, ProposeRequest? request) = queue.Dequeue();
                 order.Place(command, CommandPlace.Log);
                 Bytes -= command.Command.Length;
                 if (isLarge) { LargeBytes -= command.Command.Length; }
-                if (origin == NodeId.None && proposals.Find(command.Session, command.Sequence) is { } request)
-                {
-                    request.Copies--;
-                }
+                ReleaseCopy(request);
             }
 
             if (raft.UncommittedBytes >= share) { break; }
@@ -232,7 +258,7 @@ internal sealed class LeaderQueue(
         int count = 0;
         long bytes = 0;
         long limit = replica.Buggify("one-command-per-entry") ? 0 : Math.Min(share, loop.Config.MaxEntryBytes);
-        foreach ((QueuedCommand command, _) in queue)
+        foreach ((QueuedCommand command, _, _) in queue)
         {
             if (isLarge && order.Follows(command, CommandPlace.SmallQueue)) { break; }
             bytes += command.Command.Length + EntryPayload.CommandOverhead;
@@ -255,7 +281,7 @@ internal sealed class LeaderQueue(
         EntryPayload.Begin(_head, stamp, elapsed, due, level, count, clock.Outage);
         Memory<byte> entry = payloads.Place(_head.Length + SizeOf(queue, count));
         Span<byte> rest = Append(entry.Span, _head.Written);
-        foreach ((QueuedCommand command, _) in queue)
+        foreach ((QueuedCommand command, _, _) in queue)
         {
             if (count-- == 0) { break; }
             _head.Clear();
@@ -270,7 +296,7 @@ internal sealed class LeaderQueue(
     private static int SizeOf(Queue<Item> queue, int count)
     {
         int bytes = 0;
-        foreach ((QueuedCommand command, _) in queue)
+        foreach ((QueuedCommand command, _, _) in queue)
         {
             if (count-- == 0) { break; }
             bytes += EntryPayload.SizeOf(command);
@@ -279,13 +305,14 @@ internal sealed class LeaderQueue(
         return bytes;
     }
 
-    // Returns the room that is left.
+    // Returns the rest of the buffer.
     private static Span<byte> Append(Span<byte> room, ReadOnlySpan<byte> bytes)
     {
         bytes.CopyTo(room);
         return room[bytes.Length..];
     }
 
-    // The origin is the member that forwarded the command, or none.
-    private readonly record struct Item(QueuedCommand Command, NodeId Origin);
+    // A forwarded command has the member that sent it. A local one has the request whose buffer it uses. The command's
+    // identity cannot find that request, because a guest that arrives again replaces it under the same identity.
+    private readonly record struct Item(QueuedCommand Command, NodeId Origin, ProposeRequest? Request);
 }

@@ -2,30 +2,36 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Requests of this node that wait for their command to be applied, by sequence number. Numbers are given out in order.</summary>
+/// <summary>
+/// A ring buffer of this node's requests that wait for their commands to be applied, indexed by sequence number.
+/// </summary>
 internal sealed class PendingRequests
 {
+    // Invariant: all pending requests have numbers in [_first, _next), and _first is pending unless that range is
+    // empty. The other slots are null, and neither bound ever falls.
     private ProposeRequest?[] _ring = new ProposeRequest?[64];
     private ulong _first = 1;
     private ulong _next = 1;
 
-    /// <summary>Bytes of the commands that wait.</summary>
+    /// <summary>The size of the pending commands.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>Those of the large ones.</summary>
+    /// <summary>The size of the pending commands that are large.</summary>
     public long LargeBytes { get; private set; }
 
     /// <summary>No ordered request up to this number waits any more, and the leader must drop late copies.</summary>
     public ulong GivenUp { get; set; }
 
-    /// <summary>From now on no number is given out that the other has given out. Nothing waits here yet.</summary>
+    /// <summary>Continues after the sequence numbers of another buffer. No request may be pending.</summary>
     public void ContinueAfter(PendingRequests other)
     {
+        Invariant.Holds(
+            _first == _next && _next <= other._next, $"numbers from {_first} to {_next} continue at {other._next}");
         _first = _next = other._next;
         GivenUp = _next - 1;
     }
 
-    /// <summary>Gives the request the next number.</summary>
+    /// <summary>Adds the request under the next sequence number.</summary>
     public void Add(ProposeRequest request)
     {
         if (_next - _first == (ulong)_ring.Length) { Grow(); }
@@ -34,7 +40,7 @@ internal sealed class PendingRequests
         Count(request.Command.Length, 1);
     }
 
-    /// <summary>Gives a number out that nothing waits with here. Nothing waits at all any more.</summary>
+    /// <summary>Allocates a sequence number without a request. No request may be pending.</summary>
     public ulong Skip()
     {
         Invariant.Holds(_first == _next, $"requests wait from {_first} to {_next}");
@@ -45,26 +51,44 @@ internal sealed class PendingRequests
     /// <summary>The waiting request with this number, or null.</summary>
     public ProposeRequest? Find(ulong sequence) => sequence >= _first && sequence < _next ? this[sequence] : null;
 
-    /// <summary>Removes and gives the waiting request with this number, or null.</summary>
+    /// <summary>Removes and returns the pending request with this number, or null.</summary>
     public ProposeRequest? Take(ulong sequence)
     {
         if (Find(sequence) is not { } request) { return null; }
         this[sequence] = null;
         Count(request.Command.Length, -1);
         while (_first < _next && this[_first] is null) { _first++; }
+        Invariant.Holds(
+            LargeBytes >= 0 && LargeBytes <= Bytes && (_first < _next || Bytes == 0),
+            $"requests from {_first} to {_next} have {Bytes} bytes, {LargeBytes} in large ones");
         return request;
     }
 
     /// <summary>The oldest waiting request, or null. Requests wait in the order of their deadlines.</summary>
     public ProposeRequest? Oldest => _first < _next ? this[_first] : null;
 
-    /// <summary>Calls for each waiting request, oldest first. The callback must not add or take.</summary>
+    /// <summary>Calls the action for each pending request, oldest first. It must not add or remove requests.</summary>
     public void ForEach(Action<ProposeRequest> action)
     {
         for (ulong i = _first; i < _next; i++)
         {
             if (this[i] is { } request) { action(request); }
         }
+    }
+
+    /// <summary>Recounts all requests; see <see cref="NodeConfig.VerifiesCounters"/>.</summary>
+    public void Verify()
+    {
+        (long bytes, long large) = (0, 0);
+        for (ulong i = _first; i < _next; i++)
+        {
+            if (this[i] is not { } request) { continue; }
+            Invariant.Holds(request.Sequence == i, $"request {request.Sequence} is in the slot of {i}");
+            bytes += request.Command.Length;
+            large += request.Command.Length > LeaderQueue.MaxSmallBytes ? request.Command.Length : 0;
+        }
+
+        Invariant.Holds((bytes, large) == (Bytes, LargeBytes), $"found {(bytes, large)}, kept {(Bytes, LargeBytes)}");
     }
 
     private void Count(int bytes, int sign)

@@ -72,7 +72,7 @@ internal sealed class ProposalQueue
         (session == _loop.Session ? _pending.Find(sequence) : null) ??
         (_guests.Count == 0 ? null : _guests.GetValueOrDefault((session, sequence)));
 
-    /// <summary>Takes the next request that is to be sent, for the queue of this replica as the leader.</summary>
+    /// <summary>Dequeues the next unsent request, when this replica is the leader.</summary>
     public bool TryTakeUnsent([NotNullWhen(true)] out ProposeRequest? request) =>
         _unsent.TryTake(leaderKeepsOrder: true, out request);
 
@@ -115,7 +115,7 @@ internal sealed class ProposalQueue
         _chunk.Clear();
     }
 
-    /// <summary>The member that got these commands does not lead, or has no room.</summary>
+    /// <summary>Schedules a retry of commands whose receiver was not the leader, or had no room.</summary>
     public void ForwardRefused(List<ulong> sequences)
     {
         foreach (ulong sequence in sequences)
@@ -153,11 +153,12 @@ internal sealed class ProposalQueue
         while (_pending.Oldest is { } oldest && oldest.Sequence <= last) { Fail(oldest); }
     }
 
-    /// <summary>Fails the requests that are late, and sends again those that may be lost.</summary>
+    /// <summary>Fails the requests that are past their deadline, and resends those that may be lost.</summary>
     public void Tick()
     {
         while (_pending.Oldest is { } oldest && oldest.DeadlineTick <= _replica.RequestTick) { Fail(oldest); }
         if (_pending.Oldest is null || _loop.Now % Config.Raft.HeartbeatTicks != 0) { return; }
+        if (Config.VerifiesCounters) { _pending.Verify(); }
         _pending.ForEach(request =>
         {
             if (request.WasSent && (_loop.Now - request.SentTick >= ResendTicks || _replica.Buggify("send-again")))
@@ -206,15 +207,15 @@ internal sealed class ProposalQueue
     }
 
     /// <summary>Ends all requests, because the replica closes.</summary>
-    /// <param name="goesOn">True if the shard lives on, so that other members can take the commands over.</param>
-    public void Close(bool goesOn)
+    /// <param name="continues">True if the shard lives on, so that other members can take the commands over.</param>
+    public void Close(bool continues)
     {
         while (_pending.Oldest is { } request)
         {
             QueuedCommand command = NamedCommand(request);
             Remove(request);
             var identity = new CommandIdentity(command.Session, command.Sequence, command.FirstIndex, _loop.Level);
-            if (goesOn && request.TryGoOn(identity, request.WasSent))
+            if (continues && request.TryGoOn(identity, request.WasSent))
             {
                 Probes.WentOn.Hit();
                 continue;
@@ -239,6 +240,7 @@ internal sealed class ProposalQueue
 
     private void Fail(ProposeRequest oldest)
     {
+        Invariant.Holds(oldest.Sequence > _pending.GivenUp, $"{oldest.Sequence} fails after {_pending.GivenUp}");
         Remove(oldest);
         if (oldest is { Order: not null, WasSent: true }) { _pending.GivenUp = oldest.Sequence; }
         oldest.Complete(oldest.WasSent ? RequestOutcome.Unknown : RequestOutcome.NoLeader, default);
@@ -253,7 +255,8 @@ internal sealed class ProposalQueue
 
     private void Remove(ProposeRequest request)
     {
-        _pending.Take(request.Sequence);
+        ProposeRequest? taken = _pending.Take(request.Sequence);
+        Invariant.Holds(taken == request, $"request {request.Sequence} is not pending, so it would complete twice");
         _unsent.Removed(request);
         if (request.Identity is { } known) { _guests.Remove((known.Session, known.Sequence)); }
     }

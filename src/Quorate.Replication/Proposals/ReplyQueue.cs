@@ -3,12 +3,12 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The replies of applied commands. They wait until their effects are published, and longer while the first shard has
-/// not followed a change of members (<see cref="Replica.HoldsReplies"/>).
+/// The replies of applied commands. They wait until their effects are published. In the cluster group, they also wait
+/// until the first shard has followed a membership change (<see cref="Replica.HoldsReplies"/>).
 /// </summary>
 internal sealed class ReplyQueue(Replica replica)
 {
-    /// <summary>A buffer that a larger reply has grown is released.</summary>
+    /// <summary>The size above which the reply buffer is released after use.</summary>
     public const int MaxKeptBytes = 1024 * 1024;
 
     private const int MaxSmallBytes = 64 * 1024;
@@ -40,6 +40,11 @@ internal sealed class ReplyQueue(Replica replica)
     /// <summary>Completes the requests, or holds their replies. The effects must be published.</summary>
     public void Send()
     {
+        // The replies are in log order, so the last one has the highest index.
+        LogIndex last = _unpublished.Count == 0 ? LogIndex.Zero : _unpublished[^1].Request.Entry;
+        Invariant.Holds(
+            last <= replica.Applied || replica.Machine.IsUnfinished,
+            $"a reply of entry {last} would be sent while views show {replica.Applied}");
         foreach ((ProposeRequest request, int start, int length) in _unpublished)
         {
             ReadOnlySpan<byte> reply = _bytes.Written.Slice(start, length);
@@ -92,6 +97,6 @@ internal sealed class ReplyQueue(Replica replica)
         _held.Clear();
     }
 
-    /// <summary>Releases its buffer if that is larger than this.</summary>
+    /// <summary>Releases the buffer if it is larger than the given size.</summary>
     public void Rest(int keptBytes) => _bytes.Clear(keptBytes);
 }

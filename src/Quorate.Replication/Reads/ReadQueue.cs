@@ -4,24 +4,24 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The reads that wait at a replica. All linearizable reads that came since the last flush share one round of ReadIndex
-/// (Raft thesis, 6.4). A session that has seen more than the replica has applied first waits a moment for that state,
-/// which is usually on its way.
+/// The reads that wait at a replica. All linearizable reads that arrived since the loop's last flush share one
+/// ReadIndex round (Raft thesis, section 6.4). A session read that is ahead of the replica first waits briefly for the
+/// missing entries, which are usually in flight.
 /// </summary>
 internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, ReplicaClock clock)
 {
-    private const int PatienceMilliseconds = 50;
+    private const int SessionWaitMilliseconds = 50;
 
-    private readonly List<ReadRequest> _patientReads = [];
+    private readonly List<ReadRequest> _sessionReads = [];
     private readonly List<ReadRound> _rounds = [];
     private ReadRound _nextRound = new();
-    private ReadRound? _spareRound; // Was served, and is empty again.
-    private int _waitingReads;
+    private ReadRound? _spareRound; // An empty round, kept for reuse.
+    private int _waitingReads; // Invariant: the number of reads in _sessionReads, _nextRound and _rounds.
 
-    /// <summary>What the last answer to a round has proved; null: there was none. Any thread.</summary>
+    /// <summary>The result of the latest answered round; null before the first. Any thread.</summary>
     public ReadProof? LastRound { get; private set; }
 
-    /// <summary>The same of the last round whose index is applied here. Any thread.</summary>
+    /// <summary>The result of the latest round whose index this replica has applied. Any thread.</summary>
     public ReadProof? LastServedRound { get; private set; }
 
     /// <summary>
@@ -31,14 +31,18 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     public ulong LastContext { get; private set; } = loop.Session;
 
     /// <summary>True if no read waits.</summary>
-    public bool IsIdle => NewReads.Count + _rounds.Count + _patientReads.Count == 0;
+    public bool IsIdle => NewReads.Count + _rounds.Count + _sessionReads.Count == 0;
 
     private List<ReadRequest> NewReads => _nextRound.Requests;
 
     /// <summary>Continues the contexts of an earlier replica in the same run of the node.</summary>
-    public void ContinueAfter(ulong context) => LastContext = context;
+    public void ContinueAfter(ulong context)
+    {
+        Invariant.Holds(IsIdle, $"{_waitingReads} reads wait for earlier contexts");
+        LastContext = context;
+    }
 
-    /// <summary>Takes a read; it is completed in any case, by its deadline at the latest.</summary>
+    /// <summary>Queues a read. It is always completed, at the latest by its deadline.</summary>
     public void Read(ReadRequest request)
     {
         if (_waitingReads >= loop.Config.MaxWaitingReads)
@@ -55,13 +59,14 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         replica.MarkDirty();
     }
 
-    /// <summary>Begins a round that nobody waits for.</summary>
+    /// <summary>Begins a round without a reader, to refresh <see cref="LastRound"/>.</summary>
     public void Renew() => Read(new Renewal { Shard = replica.Shard });
 
     /// <summary>Asks Raft for a read index on behalf of all new reads.</summary>
     public void BeginRound()
     {
         if (NewReads.Count == 0 || (raft.Leader.IsNone && raft.Role != Role.Leader)) { return; }
+        Invariant.Holds(_spareRound is not { Requests.Count: > 0 }, $"a served round still has reads");
         LastContext = unchecked(LastContext + 1);
         (_nextRound.Context, _nextRound.AskedTick, _nextRound.AskedAt, _nextRound.Index) =
             (LastContext, loop.Now, loop.Milliseconds, null);
@@ -71,7 +76,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         raft.ReadIndex(LastContext);
     }
 
-    /// <summary>Takes Raft's answers to the rounds.</summary>
+    /// <summary>Records the read indexes that Raft has confirmed, and serves the reads that are ready.</summary>
     public void TakeReadStates(in Ready ready)
     {
         foreach (ReadState state in ready.Reads)
@@ -83,7 +88,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
 
         foreach (ulong context in ready.DroppedReads)
         {
-            // Not at once: there is no leader, or it cannot answer yet.
+            // Retry after a heartbeat interval: there is no leader, or it cannot answer yet.
             if (FindRound(context) is { Index: null } round)
             {
                 round.AskedTick = loop.Now - ReadRetryTicks + loop.Config.Raft.HeartbeatTicks;
@@ -93,7 +98,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         if (!ready.Reads.IsEmpty) { Serve(); }
     }
 
-    // Of all rounds within a tick one is enough.
+    // One proof per tick is enough, because all rounds of a tick have the same start time.
     private static ReadProof Newer(ReadProof? known, ReadRound round) =>
         known is not null && known.AskedAt >= round.AskedAt ? known : new(round.AskedAt, round.Index!.Value);
 
@@ -111,7 +116,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     public void Serve()
     {
         if (replica.IsHalted) { return; }
-        ServePatientReads();
+        ServeSessionReads();
         LogIndex applied = replica.Engine.Applied.Index;
         for (int i = 0; i < _rounds.Count;)
         {
@@ -139,9 +144,10 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     // Half an election timeout, as etcd's 500 ms: a lost message must not cost a read its deadline.
     private int ReadRetryTicks => Math.Max(1, loop.Config.Raft.ElectionTicks / 2);
 
-    /// <summary>Repeats the rounds that are unanswered, and fails the reads that are late.</summary>
+    /// <summary>Retries the unanswered rounds, and fails the reads that are past their deadline.</summary>
     public void Tick()
     {
+        if (loop.Config.VerifiesCounters) { Verify(); }
         bool isLate = false;
         foreach (ReadRound round in _rounds)
         {
@@ -151,11 +157,11 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         if (isLate || replica.Buggify("ask-again")) { Retry(); }
         foreach (ReadRound round in _rounds) { FailLate(round.Requests); }
         _rounds.RemoveAll(round => round.Requests.Count == 0);
-        TickPatientReads();
+        TickSessionReads();
         FailLate(NewReads);
     }
 
-    /// <summary>Starts all unanswered rounds again as one. An index that is found later is as good.</summary>
+    /// <summary>Merges all unanswered rounds into the next one. A later read index is also valid for them.</summary>
     public void Retry()
     {
         foreach (ReadRound round in _rounds)
@@ -166,6 +172,13 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         }
 
         _rounds.RemoveAll(round => round.Index is null);
+    }
+
+    private void Verify()
+    {
+        int reads = _sessionReads.Count + NewReads.Count;
+        foreach (ReadRound round in _rounds) { reads += round.Requests.Count; }
+        Invariant.Holds(reads == _waitingReads, $"found {reads} waiting reads, kept {_waitingReads}");
     }
 
     private void FailLate(List<ReadRequest> requests)
@@ -186,32 +199,32 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     {
         foreach (ReadRound round in _rounds) { NewReads.AddRange(round.Requests); }
         _rounds.Clear();
-        NewReads.AddRange(_patientReads);
-        _patientReads.Clear();
+        NewReads.AddRange(_sessionReads);
+        _sessionReads.Clear();
         foreach (ReadRequest request in NewReads) { request.Complete(outcome, null); }
         NewReads.Clear();
         _waitingReads = 0;
     }
 
-    // False: nothing that is applied here will tell.
+    // Returns false if the local state cannot prove that it has what the session has seen.
     private bool TryWaitForState(ReadRequest request)
     {
         if (request.Level.Kind != ReadKind.Session || replica.IsHalted || replica.IsBlank) { return false; }
         if (replica.IsBehindRestore) { return false; }
-        if (!request.Level.Seen!.Tells(replica.Shard, loop.Keyspaces, out _)) { return false; }
-        request.PatientTick = loop.Now + Math.Max(1, PatienceMilliseconds / loop.Config.TickMilliseconds);
-        _patientReads.Add(request);
+        if (!request.Level.Seen!.TryGetPosition(replica.Shard, loop.Keyspaces, out _)) { return false; }
+        request.FallbackTick = loop.Now + Math.Max(1, SessionWaitMilliseconds / loop.Config.TickMilliseconds);
+        _sessionReads.Add(request);
         _waitingReads++;
-        ServePatientReads();
+        ServeSessionReads();
         replica.MarkDirty();
         return true;
     }
 
-    private void ServePatientReads()
+    private void ServeSessionReads()
     {
-        if (_patientReads.Count == 0 || replica.IsHalted || replica.IsBlank) { return; }
+        if (_sessionReads.Count == 0 || replica.IsHalted || replica.IsBlank) { return; }
         using IReadView view = replica.Engine.OpenReadView();
-        _waitingReads -= _patientReads.RemoveAll(request =>
+        _waitingReads -= _sessionReads.RemoveAll(request =>
         {
             if (!HasSeen(request, view)) { return false; }
             request.Clock = clock.Estimate;
@@ -229,18 +242,18 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         }
         catch (Exception refusal) when (refusal is DiskException or CorruptFileException)
         {
-            return false; // The read will meet it too, and report it.
+            return false; // The read itself will hit the same error, and report it.
         }
     }
 
-    // Who has waited long enough asks the leader. They came in this order.
-    private void TickPatientReads()
+    // Session reads that have waited long enough fall back to ReadIndex. The list is ordered by that deadline.
+    private void TickSessionReads()
     {
         int late = 0;
-        while (late < _patientReads.Count && _patientReads[late].PatientTick <= loop.Now) { late++; }
+        while (late < _sessionReads.Count && _sessionReads[late].FallbackTick <= loop.Now) { late++; }
         if (late == 0) { return; }
-        NewReads.AddRange(_patientReads[..late]);
-        _patientReads.RemoveRange(0, late);
+        NewReads.AddRange(_sessionReads[..late]);
+        _sessionReads.RemoveRange(0, late);
     }
 
     private sealed class ReadRound

@@ -3,7 +3,7 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>What one survivor is to do next. An order may be lost, repeated or late.</summary>
+/// <summary>The next steps for one survivor. An order may be lost, repeated or late.</summary>
 /// <param name="Member">The survivor.</param>
 public sealed record RecoveryOrder(NodeId Member)
 {
@@ -37,7 +37,7 @@ public sealed record RecoveryOrder(NodeId Member)
     /// <summary>Reads what <see cref="Encode"/> wrote; null if the bytes are anything else.</summary>
     public static RecoveryOrder? Decode(ReadOnlySpan<byte> bytes) => RecoveryCodec.DecodeOrder(bytes);
 
-    /// <summary>Its bytes, for the way to the member.</summary>
+    /// <summary>Encodes the order for its member.</summary>
     public byte[] Encode() => RecoveryCodec.Encode(this);
 }
 

@@ -71,11 +71,11 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     /// <summary>True if the replica can supply the child's half, now or once it has reached the split.</summary>
     public bool MayGiveHalfOf(ShardId child) => !replica.KnowsNoMembers && !replica.IsHalted && HasRowsOf(child);
 
-    /// <summary>True if the files have all that a replica of the child begins with.</summary>
+    /// <summary>True if the flushed files have all the data with which a replica of the child starts.</summary>
     public bool HasHalfOf(ShardId child) => OpenSplitInto(child) is { } split && Engine.Flushed.Index >= split.At.Index
         && replica is { IsBlank: false, IsHalted: false, IsTombstoned: false };
 
-    /// <summary>Opens what the child's replica on this node begins with; null if the files do not have it.</summary>
+    /// <summary>Opens the initial state of the child's replica on this node; null if it is not flushed yet.</summary>
     public ShardHalf? OpenHalf(ShardId child) =>
         HasHalfOf(child) ? new(_last!, Engine.OpenCheckpoint(), Engine.OpenReadView(), replica.AppliedLevel) : null;
 
@@ -126,7 +126,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         else if (!AwaitsTransactions) { Propose(SplitStepKind.Split, VotersFor(wanted)); }
         return null;
 
-        void Propose(SplitStepKind kind, ImmutableArray<ReplicaPlace> voters) => replica.AskToMove(
+        void Propose(SplitStepKind kind, ImmutableArray<ReplicaPlace> voters) => replica.ProposeStep(
             HostCommand.Split(new(kind, child, slot, [.. voters.Select(static voter => voter.Node)])));
     }
 
@@ -140,7 +140,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         if (loop.View.DiskNearlyFull || loop.View.Space == SpaceLevel.Scarce) { return; }
         if (machine is not ISplitMachine { ConvertedPercent: < 100 }) { return; }
         _convertAt = loop.Now + (replica.Pressure >= BusyPressure ? loop.Config.Raft.HeartbeatTicks : 1);
-        replica.AskToMove(HostCommand.ConvertRows());
+        replica.ProposeStep(HostCommand.ConvertRows());
     }
 
     /// <summary>Applies a host command, if it is a step of a split.</summary>
@@ -254,6 +254,9 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
 
     private void Store(ShardSplit split)
     {
+        Invariant.Holds(
+            _last is null || (_last.IsOpen ? split.Child == _last.Child : split.Child.Value > _last.Child.Value),
+            $"the split into {split.Child} replaces {_last}");
         _last = split;
         split.Write(Engine);
         string state = split.State.ToString().ToLowerInvariant();

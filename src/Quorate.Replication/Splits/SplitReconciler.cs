@@ -6,17 +6,18 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Brings splits to their end that the <see cref="ShardMap"/> speaks of: whoever leads the group that is to be split, or the new one, compares and does what is next. All that could be chosen
-/// was fixed when the split began, and a group does each step once; so an old map does no harm.
+/// Drives the splits in the <see cref="ShardMap"/> to completion. The leader of the parent or of the new shard derives
+/// the next step from the map. All choices were fixed when the split began, and a shard applies each step once, so a
+/// stale map is harmless.
 /// </summary>
 internal sealed class SplitReconciler(NodeCore node)
 {
     private ShardMap? _seen;
-    private ImmutableArray<GroupSplit> _splits = []; // Those under way: mostly none.
-    private int _waited; // Heartbeats in which a new group was here without a leader.
-    private bool _isTelling;
+    private ImmutableArray<GroupSplit> _splits = []; // The splits in progress, usually none.
+    private int _waited; // The heartbeat intervals for which a local new shard has had no leader.
+    private bool _isReporting;
 
-    /// <summary>A tick has passed.</summary>
+    /// <summary>Advances the splits once per heartbeat interval.</summary>
     public void Tick()
     {
         if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping) { return; }
@@ -37,7 +38,7 @@ internal sealed class SplitReconciler(NodeCore node)
             && node.Peek(split.Parent)?.Splits.HasRowsOf(split.Child.Shard) == true);
 
     // The old shard repeats its splits in their order, and keeps a half that the new shard lacks.
-    private bool MayGoOn(Replica parent, GroupSplit split) =>
+    private bool MayContinue(Replica parent, GroupSplit split) =>
         !_splits.Any(earlier => earlier.Parent == split.Parent && earlier.Child.Shard.Value < split.Child.Shard.Value
             && parent.Splits.HasRowsOf(earlier.Child.Shard))
         && (split.Stage < SplitStage.Held || split.Voters.IsEmpty || node.GivenUpMembers.IsEmpty
@@ -45,8 +46,8 @@ internal sealed class SplitReconciler(NodeCore node)
 
     // A recovered map may be behind the old shard. It ignores Done then, and that report would always displace the new
     // shard's, because the member sends one at a time.
-    private bool IsEarly(GroupSplit split, SplitStage told) =>
-        told == SplitStage.Done && split.Stage < SplitStage.Held && !node.GivenUpMembers.IsEmpty
+    private bool IsEarly(GroupSplit split, SplitStage reached) =>
+        reached == SplitStage.Done && split.Stage < SplitStage.Held && !node.GivenUpMembers.IsEmpty
         && node.Find(split.Child.Shard)?.Role == Role.Leader;
 
     private bool HasData(ShardId shard) => node.Find(shard) is { } replica
@@ -55,21 +56,22 @@ internal sealed class SplitReconciler(NodeCore node)
 
     private void Advance()
     {
-        // Clients wait for the new group, and its other members may have had no replica yet when one campaigned. Ever more time between two attempts: links may be slow.
+        // Clients wait for the new shard, and a campaign fails if the other members have no replica yet. The retries
+        // back off exponentially, because the links may be slow.
         bool isDue = BitOperations.IsPow2(_waited + 1);
         bool isWaiting = false;
         foreach (GroupSplit split in _splits)
         {
             Replica? parent = node.Find(split.Parent);
-            if (parent is not null && MayGoOn(parent, split) && parent.Splits.Advance(split) is { } told
-                && split.Stage != SplitStage.Done && !IsEarly(split, told))
+            if (parent is not null && MayContinue(parent, split) && parent.Splits.Advance(split) is { } reached
+                && split.Stage != SplitStage.Done && !IsEarly(split, reached))
             {
-                Tell(split, told);
+                ReportStage(split, reached);
             }
 
             if (node.Find(split.Child.Shard) is not { } child) { continue; }
-            if (split.Stage == SplitStage.Begun && child.Role == Role.Leader) { Tell(split, SplitStage.Made); }
-            if (split.Stage == SplitStage.Made && child.Peers.AllVotersHaveState) { Tell(split, SplitStage.Held); }
+            if (split.Stage == SplitStage.Begun && child.Role == Role.Leader) { ReportStage(split, SplitStage.Made); }
+            if (split.Stage == SplitStage.Made && child.Peers.AllVotersHaveState) { ReportStage(split, SplitStage.Held); }
             if (split.Stage != SplitStage.Begun || parent?.Role != Role.Leader) { continue; }
             if (!child.Peers.HasNoLeader) { continue; }
             isWaiting = true;
@@ -79,11 +81,11 @@ internal sealed class SplitReconciler(NodeCore node)
         _waited = isWaiting ? _waited + 1 : 0;
     }
 
-    // Until the map says so.
-    private void Tell(GroupSplit split, SplitStage stage)
+    // Reports a stage to the map. The caller repeats that until the map shows the stage.
+    private void ReportStage(GroupSplit split, SplitStage stage)
     {
-        if (_isTelling || node.Find(node.Map.Keeper) is not { } keeper) { return; }
-        _isTelling = true;
-        keeper.Propose(new HostRequest(_ => _isTelling = false) { Shard = keeper.Shard, Command = HostCommand.TellSplit(new(split.Child.Shard, stage)) });
+        if (_isReporting || node.Find(node.Map.Keeper) is not { } keeper) { return; }
+        _isReporting = true;
+        keeper.Propose(new HostRequest(_ => _isReporting = false) { Shard = keeper.Shard, Command = HostCommand.ReportSplit(new(split.Child.Shard, stage)) });
     }
 }
