@@ -157,6 +157,14 @@ public interface IStateMachine
     {
     }
 
+    /// <summary>
+    /// Names the last entry that the state includes, after a snapshot and whenever views advance. Replicas get it at
+    /// different entries, so no state may depend on it.
+    /// </summary>
+    void NoteApplied(LogIndex index, IStoreReader store)
+    {
+    }
+
     /// <summary>True if a leader must propose a <see cref="ReachNotice"/> when it may have lost a member.</summary>
     bool WatchesMembers => false;
 

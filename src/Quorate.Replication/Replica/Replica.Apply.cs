@@ -164,6 +164,7 @@ internal sealed partial class Replica
     {
         _machine.Finish(_engine);
         _engine.Publish(position);
+        _machine.NoteApplied(position.Index, _engine);
         _restore.Published();
         _raft.Applied(position.Index);
         _loop.WriteMemory.Note(this);
@@ -350,6 +351,7 @@ internal sealed partial class Replica
         _check.EndHash();
         _check.Load();
         _restore.Open();
+        _machine.NoteApplied(snapshot.Position.Index, _engine);
         ReadClusterRecords();
         Splits.Load();
         ResetForgotten();

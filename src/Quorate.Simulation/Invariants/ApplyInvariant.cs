@@ -214,6 +214,8 @@ internal sealed class ApplyInvariant(SimCluster cluster)
         public void NoteTime(long clock, HybridTime stamp, int level, IStoreWriter store) =>
             machine.NoteTime(clock, stamp, level, store);
 
+        public void NoteApplied(LogIndex index, IStoreReader store) => machine.NoteApplied(index, store);
+
         public void ApplyTimer(LogIndex index, long due, int level, IStoreWriter store)
         {
             Add(index, (ulong)due);

@@ -19,6 +19,14 @@ internal sealed class AccessGate(RedisKeyspace keyspace)
     /// <summary>True if clients need no authentication, as far as this member knows.</summary>
     public bool IsOpen => IsAnonymous(_default);
 
+    /// <summary>True if the default user needs no password, as far as this member knows.</summary>
+    public bool AdmitsNewcomers => _default.IsOpen;
+
+    /// <summary>True if a command may give the default user a password, or disable it.</summary>
+    public static bool MaySetPassword(CommandSpec spec, Arguments words) => spec.Name == "acl|setuser"
+        ? words[2].SequenceEqual("default"u8)
+        : spec.HasAny(CommandTraits.ChangesSettings) && words.Has("requirepass"u8);
+
     /// <summary>True for a default user that needs no password and may do everything.</summary>
     public static bool IsAnonymous(AccessUser user) =>
         user is { IsUnlimited: true, IsOpen: true, Name: AccessUser.Default };

@@ -34,6 +34,32 @@ internal sealed class TrackingMode
     /// <summary>What CLIENT CACHING has said of the next command; null: nothing.</summary>
     public bool? Caching { get; set; }
 
+    /// <summary>Reads what <see cref="Encode"/> has written.</summary>
+    public static TrackingMode Decode(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        var mode = new TrackingMode
+        {
+            IsBroadcast = reader.Bool(),
+            IsOptIn = reader.Bool(),
+            IsOptOut = reader.Bool(),
+            IsNoLoop = reader.Bool(),
+            Caching = reader.Bool() ? reader.Bool() : null,
+        };
+        while (reader.Remaining > 0 && !reader.Failed) { mode.Prefixes.Add(Encoding.Latin1.GetString(reader.Bytes())); }
+        return mode;
+    }
+
+    /// <summary>Encodes a mode without a redirection for another member.</summary>
+    public byte[] Encode()
+    {
+        var bytes = new ByteWriter();
+        foreach (bool flag in (bool[])[IsBroadcast, IsOptIn, IsOptOut, IsNoLoop, Caching.HasValue]) { bytes.Bool(flag); }
+        if (Caching is { } caching) { bytes.Bool(caching); }
+        foreach (string prefix in Prefixes) { bytes.Bytes(Encoding.Latin1.GetBytes(prefix)); }
+        return bytes.ToArray();
+    }
+
     /// <summary>True if the keys of a command count.</summary>
     public bool Counts(bool isFirst) => !IsBroadcast && (IsOptIn ? Caching == true && isFirst : !(IsOptOut && Caching == false && isFirst));
 }

@@ -162,6 +162,11 @@ internal static class RedisConnection
         PipeReader input = connection.Transport.Input;
         InputBypass? bypass = connection.Features.Get<InputBypass>() is { } found && found.Pipe == input ? found : null;
         using CancellationTokenRegistration stopping = bypass?.Begin(stops) ?? default;
+        session.Handover.Wake = () =>
+        {
+            input.CancelPendingRead();
+            bypass?.NotePiped();
+        };
         var parser = new RespParser();
         DoorScheduler scheduler = session.Keyspace.Scheduler;
         KeyspaceThrottle throttle = session.Keyspace.Throttle;
@@ -209,7 +214,7 @@ internal static class RedisConnection
             session.IdleSince = long.MaxValue;
             bool isOpen = !session.Gone.IsCancellationRequested;
             if (isOpen || session.ReceivedAt is null) { session.ReceivedAt = scheduler.CoarseMilliseconds; }
-            if (buffer.Length > 0 && session.TryLeave()) { break; }
+            if ((buffer.Length > 0 || session.Listens) && session.TryLeave()) { break; }
             (int received, int settled, int commands) = (0, 0, 0);
             bool isLimited = throttle.IsLimited && !session.IsSentinel;
             while (buffer.Length >= parser.Needed

@@ -37,6 +37,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     private volatile Task<PlacementReport?> _placements = Task.FromResult<PlacementReport?>(null);
     private long _placementsAsked = -1000;
     private volatile bool _hasLooked;
+    private volatile bool _hasLeft;
     private volatile bool _wasMissing;
     private volatile bool _hasOldMessages; // Whether a subscriber may have had a message from outside the first shard.
     private volatile int _looksAfterRenewal;
@@ -63,7 +64,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         ShardClient.Wrap = command => ScriptQuery.Wrap(this, command);
         (ChangeSenders, RemoteChanges) = (new(this), new(this));
         Evictor = new CacheEvictor(this);
-        Masters = new MasterChanges(this);
+        (SlotMap, History) = (new(this), new(this));
         Access = new AccessGate(this);
         Clients = new ClientLimits(this);
         Members = new MemberCalls(this, node);
@@ -155,8 +156,11 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// <summary>Returns the advertised address of this member's first port with a scheme, if it has one.</summary>
     public Func<string, (string Host, int Port)?> AddressOf { get; init; } = static _ => null;
 
-    /// <summary>Notices when the slot maps of cluster clients become outdated.</summary>
-    public MasterChanges Masters { get; }
+    /// <summary>Keeps the slot map that cluster clients see.</summary>
+    public SlotMapKeeper SlotMap { get; }
+
+    /// <summary>Lets subscribers continue at another member.</summary>
+    public MessageHistory History { get; }
 
     /// <summary>The Sentinels that clients have used, by the scheme of their port.</summary>
     public ConcurrentDictionary<string, Sentinel> Sentinels { get; } = new(StringComparer.Ordinal);
@@ -233,7 +237,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     public IEnumerable<ShardId> Shards => !TryFind(out ShardId shard, out _) ? [] : Sharded?.Shards ?? [shard];
 
     /// <summary>True if messages have receivers here, or must be sent to another member.</summary>
-    public bool HasSubscribers => Channels.HasAny || Feeds.HasSubscribers;
+    public bool HasSubscribers => Channels.HasAny || Feeds.HasSubscribers || History.IsKept;
 
     /// <summary>True if the requests for a shard go to other members.</summary>
     public bool IsRemote(ShardId shard) => _sharded is not null && ShardClient.IsAway(shard);
@@ -346,7 +350,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     }
 
     /// <summary>
-    /// Looks whether it has left this node: then who waits for a key goes on elsewhere, and who listens has to connect again, as he may have missed something. If a single group has,
+    /// Looks whether it has left this node: then blocked and listening clients go on elsewhere. If a single group has,
     /// nobody hears any more what becomes of its keys. To be called now and then, by one who waits for the end of the last call.
     /// </summary>
     public void LookForLeft()
@@ -358,11 +362,11 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
         if (IsElsewhere)
         {
-            Blocked.WakeAll();
-            foreach (RedisSession session in Sessions.Values.Where(static session => session.Listens)) { session.Cut(); }
+            SendClientsOn();
             return;
         }
 
+        _hasLeft = false;
         if (_sharded is not { } sharded) { return; }
         HashSet<ShardId> away = [.. sharded.Shards.Where(ShardClient.IsAway)];
         bool hasLost = !away.IsSubsetOf(_away);
@@ -377,6 +381,16 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         if (sharded.Splitting is { } split && Node.HoldersOf(split.Child.Shard).Contains(Node.Node)) { away.Remove(split.Child.Shard); } // It may come and go between two looks.
         _away = away;
         if (hasLost) { InvalidateAll(); }
+    }
+
+    private void SendClientsOn()
+    {
+        Blocked.WakeAll();
+        foreach (RedisSession session in Sessions.Values.Where(static session => session.Listens))
+        {
+            if (session.Handover.CanMove) { session.Handover.Wake?.Invoke(); }
+            else { session.Cut(); }
+        }
     }
 
     private bool HasSplit(ShardId first)
@@ -434,8 +448,18 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         Configured();
     }
 
-    /// <summary>Reads the settings and users again.</summary>
-    public async ValueTask RefreshAsync() => await TryRefreshAsync(ReadLevel.Linearizable).ConfigureAwait(false);
+    /// <summary>Reads the settings and users again. If no password is required, the newcomers are admitted.</summary>
+    public async ValueTask RefreshAsync()
+    {
+        SessionAccess[] newcomers =
+            [.. Sessions.Values.Select(static session => session.Access).Where(static one => one.IsNew)];
+        if (!await TryRefreshAsync(ReadLevel.Linearizable).ConfigureAwait(false) || !Exists) { return; }
+        foreach (SessionAccess newcomer in newcomers.Where(static one => one.User is not null)) { newcomer.Confirm(); }
+    }
+
+    /// <summary>Keeps the clients that are connected now logged in, before a command that may set a password.</summary>
+    public ValueTask AdmitNewcomersAsync(CommandSpec spec, Arguments words) =>
+        Access.AdmitsNewcomers && AccessGate.MaySetPassword(spec, words) ? RefreshEverywhereAsync() : default;
 
     /// <summary>Has all members read them again, so that a confirmed change is in effect everywhere.</summary>
     public async ValueTask RefreshEverywhereAsync()
@@ -453,6 +477,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         ChangeSenders.Tick();
         RemoteChanges.Tick();
         Messages.Tick();
+        History.Tick();
     }
 
     /// <summary>Reads them as this node has them, which takes no time, if they were never read before.</summary>
@@ -563,9 +588,23 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         Scheduler.Begin(() => ended.ForEach(static session => session.Cut()));
     }
 
+    /// <inheritdoc cref="IChangeListener.Reaches"/>
+    public void Reaches(ShardId shard, LogIndex entry, IStoreReader store)
+    {
+        if (shard != _attached) { return; }
+
+        // A new replica cannot serve the read that refreshes the settings yet.
+        if (History.Reach(shard, entry)) { _events = Settings.ReadEvents(store); }
+        if (!History.IsKept || _hasLeft || !IsElsewhere) { return; }
+        _hasLeft = true;
+        Scheduler.Begin(SendClientsOn);
+    }
+
     /// <inheritdoc cref="IChangeListener.Missed"/>
     public void Missed(ShardId shard)
     {
+        if (shard == _attached) { History.Clear(); }
+
         // The entries after a snapshot may be from before an upgrade, and publish their messages again.
         if (shard == _attached || !Messages.IsOn || _hasOldMessages) { DisconnectSubscribers(); }
         Feeds.BreakMessages(static _ => true);
@@ -584,6 +623,15 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded, ShardId shard)
     {
         if (!HasSubscribers) { return; }
+        lock (History.Gate)
+        {
+            if (shard == _attached) { History.Add(channel, message, isSharded); }
+            Publish(channel, message, isSharded, shard);
+        }
+    }
+
+    private void Publish(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded, ShardId shard)
+    {
         if (message.Length <= MaxQueuedMessageBytes)
         {
             Post(shard, channel.ToArray(), message.ToArray(), isSharded);

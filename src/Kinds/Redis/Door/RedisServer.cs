@@ -116,6 +116,7 @@ internal sealed class RedisServer(RedisServerOptions options)
     /// <inheritdoc/>
     protected override IEnumerable<(string Name, Func<Task> Run)> Tasks()
     {
+        _options.Listeners.Open = OpenIfMoving;
         yield return ("leases", LetGoAsync);
         foreach (DoorPort port in Ports.Where(IsCluster))
         {
@@ -125,6 +126,13 @@ internal sealed class RedisServer(RedisServerOptions options)
                 keyspace, Interval, shard => TryPublishAsync(keyspace.Node, shard, host, number)));
         }
     }
+
+    // The subscribers of a replica that leaves may continue here, and need the messages since then.
+    private RedisKeyspace? OpenIfMoving(ShardId shard) =>
+        MessageHistory.IsMoving(_options.Node, shard) && _options.Node.Keyspaces.Find(shard) is { } known
+        && KeyspaceOf(known.Name) is var keyspace && keyspace.TryFind(out _, out _)
+            ? keyspace
+            : null;
 
     private static bool MayHavePopped(ReadOnlyMemory<byte> question) => (QueryCode)question.Span[0] switch
     {
@@ -184,7 +192,7 @@ internal sealed class RedisServer(RedisServerOptions options)
             {
                 keyspace.LookForLeft();
                 keyspace.RenewLeases();
-                keyspace.Masters.Tick();
+                keyspace.SlotMap.Tick();
                 keyspace.Clients.CloseIdle(keyspace.Scheduler.CoarseMilliseconds);
                 foreach (Sentinel sentinel in keyspace.Sentinels.Values) { sentinel.Tick(); }
                 keyspace.IsShortOfSpace = _options.Node.ProblemsOf(keyspace.Name)

@@ -121,12 +121,15 @@ internal sealed class RedisSession
     /// <summary>True if it is to see one of a cluster's nodes.</summary>
     public bool IsCluster
     {
-        get => Listing is not null;
-        init => Listing = value ? Keyspace.Masters.Connect(Address) : null;
+        get;
+        init => (field, KnownDivision) = (value, value ? Keyspace.SlotMap.ReadNow()?.Division ?? 0 : 0);
     }
 
-    /// <summary>The state of a cluster client's listings; null for other clients.</summary>
-    public KeyListing? Listing { get; private init; }
+    /// <summary>The <see cref="SlotAssignment.Division"/> when a cluster client connected or last got the map.</summary>
+    public ulong KnownDivision { get; set; }
+
+    /// <summary>The member whose port the client has connected to.</summary>
+    public NodeId Member => ForwardedBy ?? Keyspace.Node.Node;
 
     /// <summary>The URL scheme of the client's port.</summary>
     public string Scheme
@@ -218,13 +221,13 @@ internal sealed class RedisSession
     // Clients split the list at spaces and line breaks, which the name of a cluster user may contain.
     private string ListedUser => string.Concat(UserName.Select(static one => one <= ' ' ? '_' : one));
 
-    /// <summary>True if the client has asked which member has which slots. It is then redirected to leaders.</summary>
+    /// <summary>True if the client has asked which member has which slots. It is then redirected to masters.</summary>
     public bool FollowsMap { get; set; }
 
     /// <summary>True if the client listens to a channel or a pattern.</summary>
     public bool IsSubscribed => Subscriptions.HasAny;
 
-    /// <summary>True if the client gets pushed messages. Some could be lost if it moved to another member.</summary>
+    /// <summary>True if the client gets pushed messages.</summary>
     public bool Listens => IsSubscribed || Tracking.Mode is not null || Keyspace.Monitors.Has(this);
 
     private bool OwesReplies => Runner.Batch.Count > 0 || Transaction.HeldReplies > 0;
@@ -503,6 +506,7 @@ internal sealed class RedisSession
             return;
         }
 
+        await Keyspace.AdmitNewcomersAsync(spec, words).ConfigureAwait(false);
         Runner.Add(spec, words, isWriting: !spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting));
         _isChoosingEvents = spec.HasAny(CommandTraits.ChangesSettings) && words.Has("notify-keyspace-events"u8);
         bool configures = spec.HasAny(CommandTraits.ChangesSettings | CommandTraits.ChangesUsers);

@@ -178,7 +178,7 @@ internal static class ServerInfo
     private static async ValueTask<string> KeyspaceAsync(RedisSession session)
     {
         var text = new StringBuilder();
-        ClusterMap? map = session.IsCluster ? await ClusterMap.ReadAsync(session.Keyspace).ConfigureAwait(false) : null;
+        ClusterMap? map = session.IsCluster ? await ClusterMap.ReadAsync(session).ConfigureAwait(false) : null;
         KeyspaceFigures figures = await LookAsync(session, map).ConfigureAwait(false);
         foreach ((int i, (long keys, long expiring)) in figures.ByDatabase.Index())
         {

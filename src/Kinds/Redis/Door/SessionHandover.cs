@@ -12,16 +12,26 @@ internal sealed class SessionHandover(RedisSession session)
 {
     private const byte Format = 1; // Of what members send each other.
     private const byte IdentityPrefix = 0x80; // Comes before the format: client id u64 | no-touch u8.
+    private const byte ListenerPrefix = 0x81; // Comes first: subscriptions bytes | tracking bytes.
 
     private ReplyWriter? _unserved; // Commands, in the form in which they come.
 
     /// <summary>True if the connection ends here and goes on at another member.</summary>
     public bool IsLeaving => _unserved is not null && session.IsClosing;
 
+    /// <summary>Ends the connection's wait for input, so that it calls <see cref="TryLeave"/>. Any thread.</summary>
+    public Action? Wake { get; set; }
+
+    /// <summary>False if the client could miss something between two members without noticing.</summary>
+    public bool CanMove => !session.Listens || (session.Keyspace.Node.Level >= FeatureLevel.SixthRelease
+        && !session.IsSentinel && !session.Keyspace.Monitors.Has(session)
+        && session.Tracking.Mode is not { RedirectTo: not 0 } && !session.Subscriptions.TakesInvalidations);
+
     /// <summary>Ends the connection here if it must move, and can. An open transaction is finished first.</summary>
     public bool TryLeave()
     {
-        if (!session.Keyspace.IsElsewhere || session.Listens || session.Transaction.IsOpen) { return false; }
+        if (!session.Keyspace.IsElsewhere || !CanMove || session.Transaction.IsOpen) { return false; }
+        session.Subscriptions.Suspend();
         _unserved ??= new ReplyWriter(new ByteWriter());
         session.IsClosing = true;
         return true;
@@ -54,6 +64,13 @@ internal sealed class SessionHandover(RedisSession session)
     {
         if (_unserved is null) { return null; }
         var known = new ByteWriter();
+        if (session.Listens)
+        {
+            known.U8(ListenerPrefix);
+            known.Bytes(session.Subscriptions.Encode());
+            known.Bytes(session.Tracking.Mode?.Encode() ?? []);
+        }
+
         if (session.Keyspace.Members.AreOneRedis)
         {
             known.U8(IdentityPrefix);
@@ -79,16 +96,33 @@ internal sealed class SessionHandover(RedisSession session)
     }
 
     /// <summary>Takes over what another member's door has written.</summary>
-    /// <returns>The commands that have not run; null if the bytes are not understood, or the user is gone.</returns>
+    /// <returns>The commands that have not run; null if the client must be disconnected.</returns>
     public async ValueTask<ReadOnlyMemory<byte>?> TakeOverAsync(ReadOnlyMemory<byte> known)
     {
+        (byte[] subscriptions, byte[] tracking) = ReadListener(ref known);
         (string user, ulong made, int length) = Read(known.Span);
         if (length == 0 || (user.Length > 0 && !await session.Access.TryReturnAsync(user, made).ConfigureAwait(false)))
         {
             return null; // In a conditional expression, null would become empty memory.
         }
 
+        if ((tracking.Length > 0 && !await session.Tracking.TryResumeAsync(tracking).ConfigureAwait(false))
+            || (subscriptions.Length > 0
+                && !await session.Subscriptions.TryResumeAsync(subscriptions).ConfigureAwait(false)))
+        {
+            return null;
+        }
+
         return known[length..];
+    }
+
+    private static (byte[] Subscriptions, byte[] Tracking) ReadListener(ref ReadOnlyMemory<byte> known)
+    {
+        var reader = new ByteReader(known.Span);
+        if (reader.U8() != ListenerPrefix) { return ([], []); }
+        (byte[], byte[]) state = (reader.Bytes().ToArray(), reader.Bytes().ToArray());
+        known = reader.Failed ? default : known[reader.Offset..];
+        return state;
     }
 
     private (string User, ulong Made, int Length) Read(ReadOnlySpan<byte> known)

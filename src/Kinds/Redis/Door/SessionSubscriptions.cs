@@ -1,5 +1,9 @@
 using System.Text;
+using Quorate.Core;
+using Quorate.Doors.Common;
+using Quorate.Node;
 using Quorate.Redis.Machine;
+using Quorate.Replication;
 
 namespace Quorate.Redis.Door;
 
@@ -13,6 +17,7 @@ internal sealed class SessionSubscriptions(RedisSession session)
 
     // These begin once the client has its confirmation, so that no message comes before it.
     private readonly List<(ChannelKind Kind, string Name)> _toListen = [];
+    private MessagePosition? _suspendedAt;
 
     /// <summary>True if a confirmation is about to be sent. A client that wants no replies still gets it.</summary>
     public bool IsConfirming { get; private set; }
@@ -25,6 +30,12 @@ internal sealed class SessionSubscriptions(RedisSession session)
 
     /// <summary>True if the client listens to anything.</summary>
     public bool HasAny => _subscriptions[0].Count + _subscriptions[1].Count + _subscriptions[2].Count > 0;
+
+    /// <summary>True if the client listens to the invalidations that other clients redirect to it.</summary>
+    public bool TakesInvalidations { get; private set; }
+
+    private IEnumerable<(ChannelKind Kind, string Name)> All =>
+        _subscriptions.SelectMany(static (names, kind) => names.Select(name => ((ChannelKind)kind, name)));
 
     private Channels Channels => session.IsSentinel ? session.Sentinel.Events : _keyspace.Channels;
 
@@ -46,6 +57,7 @@ internal sealed class SessionSubscriptions(RedisSession session)
         for (int i = 1; i < words.Count; i++)
         {
             string name = Encoding.Latin1.GetString(words[i]);
+            TakesInvalidations |= name == "__redis__:invalidate";
             if (_subscriptions[(int)kind].Add(name)) { _toListen.Add((kind, name)); }
             else { ReleaseMemory(name); }
             Confirm(kind, isSubscribed: true, words[i], reply);
@@ -97,6 +109,77 @@ internal sealed class SessionSubscriptions(RedisSession session)
     {
         IsConfirming = false;
         if (_toListen.Count > 0) { BeginToListen(); }
+    }
+
+    /// <summary>Stops the messages before the client moves to another member, and notes where they have stopped.</summary>
+    public void Suspend()
+    {
+        if (!HasAny || _suspendedAt is not null) { return; }
+        lock (_keyspace.History.Gate)
+        {
+            _keyspace.Deliver();
+            foreach ((ChannelKind kind, string name) in All) { Channels.Remove(kind, name, session); }
+            _suspendedAt = _keyspace.History.Position;
+        }
+    }
+
+    /// <summary>Returns shard | entry | count | to the end: kind u8, name bytes. It is empty without any name.</summary>
+    public byte[] Encode()
+    {
+        if (_suspendedAt is not { } position) { return []; }
+        var bytes = new ByteWriter();
+        bytes.VarUInt(position.Shard.Value);
+        bytes.VarUInt(position.Entry);
+        bytes.VarUInt(position.Count);
+        foreach ((ChannelKind kind, string name) in All)
+        {
+            bytes.U8((byte)kind);
+            bytes.Bytes(Encoding.Latin1.GetBytes(name));
+        }
+
+        return bytes.ToArray();
+    }
+
+    /// <summary>Continues the subscriptions of another member. Returns false if a message would be lost.</summary>
+    public async ValueTask<bool> TryResumeAsync(byte[] encoded)
+    {
+        if (Decode(encoded) is not { } position) { return false; }
+
+        // After this read, the replica has applied all that the other member had.
+        ReadResult read =
+            await _keyspace.Node.ReadAsync(position.Shard, ReadLevel.Linearizable, session.Gone).ConfigureAwait(false);
+        if (read.View is null) { return false; }
+        read.View.Dispose();
+        if (_keyspace.Scheduler.HasThreads) { await default(PoolThread); }
+        var own = new Channels(static (_, _) => { });
+        foreach ((ChannelKind kind, string name) in All) { own.Add(kind, name, session); }
+        lock (_keyspace.History.Gate)
+        {
+            _keyspace.Deliver();
+            bool mayHear = All.All(one => session.Access.MayHear(one.Kind, one.Name));
+            if (!mayHear || !_keyspace.History.TryReplay(position, own)) { return false; }
+            BeginToListen();
+        }
+
+        await _keyspace.Subscriptions.RegisterAsync().ConfigureAwait(false);
+        return true;
+    }
+
+    // Returns null if the bytes are malformed, or the names do not fit into the memory.
+    private MessagePosition? Decode(ReadOnlySpan<byte> encoded)
+    {
+        var reader = new ByteReader(encoded);
+        var position = new MessagePosition(new(reader.VarUInt()), reader.VarUInt(), reader.VarUInt());
+        while (reader.Remaining > 0 && !reader.Failed)
+        {
+            int kind = reader.Count(_subscriptions.Length - 1);
+            string name = Encoding.Latin1.GetString(reader.Bytes());
+            if (!_keyspace.Memory.TryRegister(_keyspace.Name, CostOf(1, name.Length))) { return null; }
+            _subscriptions[kind].Add(name);
+            _toListen.Add(((ChannelKind)kind, name));
+        }
+
+        return reader.Failed ? null : position;
     }
 
     // The name is a string here, and bytes in the log. It has entries in the session, the channels and the registry.

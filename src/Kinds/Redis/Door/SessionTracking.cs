@@ -51,6 +51,16 @@ internal sealed class SessionTracking(RedisSession session)
         return true;
     }
 
+    /// <summary>Continues the tracking of another member. Keys may have changed since, so all are invalidated.</summary>
+    public async ValueTask<bool> TryResumeAsync(byte[] encoded)
+    {
+        var mode = TrackingMode.Decode(encoded);
+        if (mode.IsBroadcast) { await _keyspace.RemoteChanges.FollowAllAsync().ConfigureAwait(false); }
+        if (session.User is null || !TryTrack(mode)) { return false; }
+        Invalidate(keys: null);
+        return true;
+    }
+
     /// <summary>Tells that keys have changed. Any thread.</summary>
     /// <param name="keys">The keys; null: all of them.</param>
     public void Invalidate(List<string>? keys)

@@ -285,6 +285,11 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             return;
         }
 
+        foreach (Arguments words in transaction.ChangesSettings ? batch.First(batch.Count) : [])
+        {
+            await _keyspace.AdmitNewcomersAsync(CommandTable.Resolve(words)!, words).ConfigureAwait(false);
+        }
+
         session.Audit.BeginTransaction(batch);
         session.Tracking.Begin(batch, isTransaction: true);
         BatchStatistics.NoteUses(session, batch);

@@ -10,6 +10,9 @@ public sealed class ShardListeners
 {
     private readonly ConcurrentDictionary<ShardId, Relay> _relays = new();
 
+    /// <summary>Returns the keyspace to which a shard must report, although no client has used it; or null.</summary>
+    internal Func<ShardId, RedisKeyspace?>? Open { get; set; }
+
     /// <summary>What a shard's machine tells what it applies.</summary>
     public IChangeListener Of(ShardId shard) => RelayOf(shard);
 
@@ -25,10 +28,10 @@ public sealed class ShardListeners
     /// <summary>Returns the last message of that outbox on which the state of some slots may depend.</summary>
     internal ulong LastMessageBefore(ShardId shard, ulong slots) => RelayOf(shard).LastMessageBefore(slots);
 
-    private Relay RelayOf(ShardId shard) => _relays.GetOrAdd(shard, static id => new Relay(id));
+    private Relay RelayOf(ShardId shard) => _relays.GetOrAdd(shard, static (id, all) => new Relay(id, all), this);
 
     // The shards of a keyspace are applied in parallel, so the state of the command in progress is kept here.
-    private sealed class Relay(ShardId shard) : IChangeListener
+    private sealed class Relay(ShardId shard, ShardListeners all) : IChangeListener
     {
         private readonly ulong[] _followed = new ulong[64];
         private volatile RedisKeyspace? _to;
@@ -88,6 +91,9 @@ public sealed class ShardListeners
 
             return last;
         }
+
+        public void Reaches(LogIndex entry, IStoreReader store) =>
+            (_to ?? all.Open?.Invoke(shard))?.Reaches(shard, entry, store);
 
         public void Missed()
         {

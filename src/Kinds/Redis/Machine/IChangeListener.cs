@@ -49,6 +49,13 @@ public interface IChangeListener
     /// <param name="isSharded">True for SPUBLISH.</param>
     void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded);
 
+    /// <summary>All entries before this one are applied, and later messages belong to it or its successors.</summary>
+    /// <param name="entry">The entry.</param>
+    /// <param name="store">The shard's state. It is valid only during the call.</param>
+    void Reaches(LogIndex entry, IStoreReader store)
+    {
+    }
+
     /// <summary>Messages may have been skipped or may be repeated, because the state was replaced.</summary>
     void Missed()
     {

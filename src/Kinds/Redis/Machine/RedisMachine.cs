@@ -146,7 +146,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         Dataset data = Begin(command, store);
         if (payload.Span is [ServingNodes.Format, ..])
         {
-            reply.U8((byte)(ServingNodes.TryApply(payload.Span, store) ? 1 : 0));
+            reply.U8((byte)(ServingNodes.TryApply(payload.Span, command.Level, store) ? 1 : 0));
             return;
         }
 
@@ -268,6 +268,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     /// <inheritdoc/>
     protected override void ApplyOwnTimer(LogIndex index, long due, IStoreWriter store)
     {
+        listener?.Reaches(index, store);
         if (_subscribersDue <= due)
         {
             var subscribers = new SubscriberTable(store);
@@ -299,6 +300,9 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         _head.Origin = _dateLead;
         DataOf(store).IsHeadChanged = true;
     }
+
+    /// <inheritdoc/>
+    public void NoteApplied(LogIndex index, IStoreReader store) => listener?.Reaches(new(index.Value + 1), store);
 
     /// <inheritdoc/>
     public void Finish(IStoreWriter store)
@@ -613,6 +617,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
 
     private Dataset Begin(in CommittedCommand command, IStoreWriter store)
     {
+        listener?.Reaches(command.Index, store);
         if (_head is null)
         {
             // Nobody who writes keys can tell the leader's clock to the microsecond as of the first command of all.

@@ -112,6 +112,8 @@ internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
 
         public void Runs(int database, CommandSpec spec, Arguments words) => door.Runs(database, spec, words);
 
+        public void Reaches(LogIndex entry, IStoreReader store) => door.Reaches(entry, store);
+
         public void Missed() => door.Missed();
 
         public void SkipEvents(bool skips) => door.SkipEvents(skips);

@@ -19,12 +19,11 @@ internal static class ClusterVerbs
         ("cluster|info", In(Mapped(Info))),
         ("cluster|keyslot", In(static (_, words, reply) => Say(() => reply.Integer(KeySlot.Of(words[2]))))),
         ("cluster|links", In(static (_, _, reply) => Say(() => reply.Array(0)))),
-        ("cluster|myid", In(static (session, _, reply) => Say(() => reply.Bulk(ClusterNode.IdOf(session.Keyspace.Node.Node))))),
+        ("cluster|myid", In(static (session, _, reply) => Say(() => reply.Bulk(ClusterNode.IdOf(session.Member))))),
         ("cluster|myshardid", In(Mapped(static (map, _, reply) => reply.Bulk((map.Masters.FirstOrDefault(node => node.Id == map.Me) ?? map.Nodes[0]).Id)))),
         ("cluster|nodes", In(Follow(static (map, _, reply) => reply.Verbatim("txt"u8, Encoding.ASCII.GetBytes(string.Concat(map.Nodes.Select(node => Line(map, node) + "\n"))))))),
         ("cluster|replicas", In(Mapped(Replicas))),
-        ("cluster|reset", In(static (_, _, reply) =>
-            Say(() => reply.Error("ERR CLUSTER RESET is not supported; manage the cluster with quorate member")))),
+        ("cluster|reset", In(ResetAsync)),
         ("cluster|shards", In(Follow(Shards))),
         ("cluster|slaves", In(Mapped(Replicas))),
         ("cluster|slots", In(Follow(Slots))),
@@ -55,20 +54,34 @@ internal static class ClusterVerbs
         return default;
     };
 
-    // Who asks this will go to whom he is told of.
-    private static DoorVerb Follow(Action<ClusterMap, Arguments, ReplyWriter> answer) => (session, words, reply) =>
-    {
-        session.FollowsMap = true;
-        session.Listing?.Refresh();
-        return Mapped(answer)(session, words, reply);
-    };
+    // A client that asks for the map is redirected from then on.
+    private static DoorVerb Follow(Action<ClusterMap, Arguments, ReplyWriter> answer) => Mapped(answer, follows: true);
 
-    private static DoorVerb Mapped(Action<ClusterMap, Arguments, ReplyWriter> answer) => async (session, words, reply) =>
+    private static DoorVerb Mapped(Action<ClusterMap, Arguments, ReplyWriter> answer, bool follows = false) =>
+        async (session, words, reply) =>
+        {
+            if (await ClusterMap.ReadCurrentAsync(session).ConfigureAwait(false) is not { Nodes.Length: > 0 } map)
+            {
+                reply.Error("CLUSTERDOWN The cluster is down");
+                return;
+            }
+
+            if (follows) { (session.FollowsMap, session.KnownDivision) = (true, map.Division); }
+            answer(map, words, reply);
+        };
+
+    // Divides the slots among all members again. No key and no replica moves.
+    private static async ValueTask ResetAsync(RedisSession session, Arguments words, ReplyWriter reply)
     {
-        ClusterMap? map = await ClusterMap.ReadAsync(session.Keyspace).ConfigureAwait(false);
-        if (map is { Nodes.Length: > 0 }) { answer(map, words, reply); }
+        SlotMapKeeper map = session.Keyspace.SlotMap;
+        if (words.Count > 3 || (words.Count == 3 && !Ascii.EqualsIgnoreCase(words[2], "SOFT"u8)))
+        {
+            reply.Error("ERR only CLUSTER RESET SOFT is supported; manage the cluster with quorate member");
+        }
+        else if (!map.IsOn) { reply.Error("ERR CLUSTER RESET is not supported until all members are upgraded"); }
+        else if (await map.TryUpdateAsync(divides: true).ConfigureAwait(false)) { reply.Ok(); }
         else { reply.Error("CLUSTERDOWN The cluster is down"); }
-    };
+    }
 
     // The machine has the keys.
     private static async ValueTask RunAsync(RedisSession session, Arguments words, ReplyWriter reply)

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Doors.Shards;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
@@ -62,7 +63,12 @@ internal sealed class SubscriptionLease(RedisKeyspace keyspace, ShardId shard, i
         for (bool isLast = false; !isLast;)
         {
             if (_unconfirmed.IsEmpty && !TryPrepare(out isLast)) { break; }
-            ProposeResult result = await keyspace.ShardClient.ProposeAsync(shard, _unconfirmed).ConfigureAwait(false);
+
+            // A member that has lost its replica must still withdraw the subscribers that have moved on.
+            ShardClient client = keyspace.IsElsewhere
+                ? ShardClient.ForAnyMember(keyspace.Node, RedisServer.DoorName)
+                : keyspace.ShardClient;
+            ProposeResult result = await client.ProposeAsync(shard, _unconfirmed).ConfigureAwait(false);
             if (result.Outcome != RequestOutcome.Done) { return false; }
             _unconfirmed = default;
             if (result.Reply.Span is [1]) { continue; }

@@ -27,6 +27,9 @@ internal sealed class MemberQuery(RedisKeyspace keyspace, QueryCode code, ReadOn
             case QueryCode.Refresh:
                 await keyspace.RefreshAsync().ConfigureAwait(false);
                 return Done(default);
+            case QueryCode.PublishAddress:
+                await keyspace.TryPublishAddressAsync().ConfigureAwait(false);
+                return Done(default);
             case QueryCode.Subscribe:
                 return keyspace.Feeds.TryAddSubscriber(body.Span) ? Done(default) : Declined;
             case QueryCode.Changes:

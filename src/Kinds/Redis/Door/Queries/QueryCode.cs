@@ -71,4 +71,7 @@ internal enum QueryCode : byte
 
     /// <summary>Asks for the changed keys of shards; see <see cref="ChangeSenders"/>.</summary>
     Changes = 70,
+
+    /// <summary>Has the member store the address of its port for cluster clients now.</summary>
+    PublishAddress = 71,
 }

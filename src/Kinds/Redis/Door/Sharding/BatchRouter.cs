@@ -34,10 +34,10 @@ internal sealed class BatchRouter(RedisSession session)
             return isOneStep ? first.Route : Route.InOrder;
         }
 
-        // A cluster client that has fetched the slot map belongs at the leader, except for reads after READONLY.
-        bool needsLeader = session.FollowsMap && (isWriting || !session.ReadsHere);
-        if (isOneStep && first.Route == Route.OneShard && (!needsLeader || Leads(shard.Shard))) { return first.Route; }
-        return needsLeader ? Route.Redirect : Route.Scatter;
+        // A cluster client that has fetched the slot map belongs at the master, except for reads after READONLY.
+        bool needsMaster = session.FollowsMap && (isWriting || !session.ReadsHere);
+        if (isOneStep && first.Route == Route.OneShard && (!needsMaster || IsMaster(shard))) { return first.Route; }
+        return needsMaster ? Route.Redirect : Route.Scatter;
     }
 
     /// <summary>Returns the commands and transactions of a batch, each with the route that it takes alone.</summary>
@@ -94,7 +94,7 @@ internal sealed class BatchRouter(RedisSession session)
             return spec.IsReadOnly || !session.Keyspace.Evicts ? Route.CrossSlot : Route.Scatter;
         }
 
-        // A page of SCAN lies in one shard, and a script that only some shards have loaded does no harm.
+        // SCAN needs no single moment, and a script that only some shards have loaded does no harm.
         return spec.Name is "scan" or "script|load" or "script|exists" || !Draft.Takes(spec)
             ? Route.Scatter
             : Route.AllShards;
@@ -103,5 +103,7 @@ internal sealed class BatchRouter(RedisSession session)
     private bool LeavesSlot(CommandSpec spec, Arguments words) =>
         ScriptRoutes.Concerns(spec) && CrossSlotRunner.Drafts(session) && session.Keyspace.Scripts.HasCrossed(words);
 
-    private bool Leads(ShardId shard) => session.Keyspace.Node.StatusOf(shard)?.Role == Role.Leader;
+    private bool IsMaster(in KeyspaceGroup shard) => session.Keyspace.SlotMap.Known is { } map
+        ? map.MasterOf(shard.Slots.First) == session.Member
+        : session.Keyspace.Node.StatusOf(shard.Shard)?.Role == Role.Leader;
 }

@@ -123,14 +123,16 @@ internal sealed partial class BatchRunner
     private async ValueTask<bool> ScatterAsync(Keyspace keyspace, bool redirects)
     {
         bool lists = session.IsCluster && _specs.Exists(static spec => spec.HasAny(CommandTraits.ListsKeys));
-        ClusterMap? map = redirects || lists ? await ClusterMap.ReadAsync(_keyspace).ConfigureAwait(false) : null;
+        ClusterMap? map = lists ? await ClusterMap.ReadCurrentAsync(session).ConfigureAwait(false)
+            : redirects ? await ClusterMap.ReadAsync(session).ConfigureAwait(false)
+            : null;
         ulong seed = (ulong)_keyspace.Scheduler.GetTimestamp();
         var scattered = new ScatteredBatch(keyspace, IsWriting, session.Protocol, seed)
         {
             User = session.Access.Caller,
             Map = redirects ? map : null,
             Listed = lists && map is not null ? map.ListedShards(keyspace) : keyspace.Groups,
-            Listing = session.Listing,
+            ObjectionToListing = lists && map is not null ? spec => map.ObjectionToListing(session, spec) : null,
             SendsSlots = KeyRouting.SendsSlots(_keyspace),
         };
         Batch.ForEach(scattered.Add);

@@ -17,72 +17,101 @@ internal sealed record ClusterNode(string Id, string Host, int Port)
 }
 
 /// <summary>
-/// Who serves a keyspace to cluster clients: the leader of a group is the master of its slots. Who leads none is shown as a replica of the first master; but any node answers any
-/// command.
+/// The slot map as a cluster client sees it: the <see cref="SlotAssignment"/> with the members' addresses. A member
+/// without slots is shown as a replica of the first master. Any member can answer any command.
 /// </summary>
-/// <param name="Nodes">Those that have told where they serve, masters first.</param>
-/// <param name="Ranges">Who has which slots, in their order.</param>
-/// <param name="Me">The node that was asked.</param>
-/// <param name="Epoch">Grows with each leader.</param>
-/// <param name="Offset">How much of the log this node has applied.</param>
+/// <param name="Nodes">The members that are up and have an address. The masters come first, in the order of slots.</param>
+/// <param name="Ranges">The master of each range of slots, in their order.</param>
+/// <param name="Me">The member that the client has connected to.</param>
+/// <param name="Epoch">Grows with each change.</param>
+/// <param name="Offset">How much of the log this member has applied.</param>
 internal sealed record ClusterMap(ImmutableArray<ClusterNode> Nodes, ImmutableArray<(SlotRange Slots, ClusterNode Master)> Ranges, string Me, ulong Epoch, ulong Offset)
 {
+    /// <inheritdoc cref="SlotAssignment.Division"/>
+    public ulong Division { get; private init; }
+
     /// <summary>Nodes that have slots.</summary>
     public IEnumerable<ClusterNode> Masters => Nodes.Where(IsMaster);
 
     /// <summary>Nodes that have none.</summary>
     public IEnumerable<ClusterNode> Replicas => Nodes.Where(node => !IsMaster(node));
 
-    /// <summary>Reads it from what this node knows; null: it has no replica yet.</summary>
-    public static async ValueTask<ClusterMap?> ReadAsync(RedisKeyspace keyspace)
+    private bool IsAtFormerMaster { get; init; }
+
+    /// <summary>Reads the map that all members give now. Without a leader, it reads this member's last one.</summary>
+    public static async ValueTask<ClusterMap?> ReadCurrentAsync(RedisSession session)
     {
-        ClusterMap? map = await ReadPublishedAsync(keyspace).ConfigureAwait(false);
+        RedisKeyspace keyspace = session.Keyspace;
+        if (keyspace.SlotMap.IsOn) { await keyspace.SlotMap.TryUpdateAsync().ConfigureAwait(false); }
+        ClusterMap? map = await ReadAsync(session).ConfigureAwait(false);
         return map is { Nodes.IsEmpty: true } && await keyspace.TryPublishAddressAsync().ConfigureAwait(false)
-            ? await ReadPublishedAsync(keyspace).ConfigureAwait(false)
+            ? await ReadAsync(session).ConfigureAwait(false)
             : map;
     }
 
-    private static async ValueTask<ClusterMap?> ReadPublishedAsync(RedisKeyspace keyspace)
+    /// <summary>Reads the map of this member's replica. Returns null without a replica.</summary>
+    public static async ValueTask<ClusterMap?> ReadAsync(RedisSession session)
     {
-        if (!keyspace.TryFind(out ShardId shard, out _) || keyspace.Node.StatusOf(shard) is not { } status) { return null; }
-        ReadResult read = await keyspace.Node.ReadAsync(shard, ReadLevel.Local).ConfigureAwait(false);
-        if (read.View is not { } view) { return null; }
-        using (view)
+        RedisKeyspace keyspace = session.Keyspace;
+        if (keyspace.Find() is not { } first || keyspace.Node.StatusOf(first) is not { } status) { return null; }
+        using IReadView? view = (await keyspace.Node.ReadAsync(first, ReadLevel.Local).ConfigureAwait(false)).View;
+        if (view is null) { return null; }
+        SlotAssignment? stored = keyspace.SlotMap.Read(first, view);
+        var places = new SortedDictionary<NodeId, ClusterNode>();
+        foreach (NodeId node in stored?.Members.Where(static one => one.IsUp).Select(static one => one.Node)
+            ?? status.Members.Select(static place => place.Node))
         {
-            ImmutableArray<KeyspaceGroup> groups = keyspace.Sharded?.Groups ?? [new(shard, SlotRange.Part(0, 1))];
-            ShardStatus?[] statuses = [.. groups.Select(group => keyspace.Node.StatusOf(group.Shard))];
-            var places = new SortedDictionary<NodeId, ClusterNode>();
-            foreach (NodeId node in statuses.OfType<ShardStatus>().SelectMany(static group => group.Members).Select(static place => place.Node).Distinct())
-            {
-                if (ServingNodes.Find(view, node) is { } place) { places[node] = new(ClusterNode.IdOf(node), place.Host, place.Port); }
-            }
-
-            if (places.Count == 0) { return new([], [], "", 0, 0); }
-            ClusterNode any = places.GetValueOrDefault(keyspace.Node.Node) ?? places.Values.First(); // Who answers for a group without a leader.
-            PlacementReport? report = statuses.Contains(null) ? await keyspace.PlacementsAsync().ConfigureAwait(false) : null; // Who leads a group that is not here is told by the members.
-            Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report?.Held() ?? [];
-            ImmutableArray<(SlotRange Slots, ClusterNode Master)> ranges =
-                [.. groups.Zip(statuses, (group, known) => (group.Slots, places.GetValueOrDefault(known?.LeaderNode ?? held.GetValueOrDefault(group.Shard).Leader) ?? any))];
-            return new(
-                [.. places.Values.OrderBy(node => ranges.Any(range => range.Master == node) ? 0 : 1)], ranges, ClusterNode.IdOf(keyspace.Node.Node),
-                statuses.Max(static group => group?.Term.Value ?? 0), status.Applied.Value);
+            if (ServingNodes.Find(view, node) is not { } place) { continue; }
+            places[node] = new(ClusterNode.IdOf(node), place.Host, place.Port);
         }
+
+        if (places.Count == 0) { return new([], [], "", 0, 0); }
+
+        // Until a map is stored, the leaders are the masters, and this member stands in for a missing one.
+        ClusterNode any = places.GetValueOrDefault(session.Member) ?? places.Values.First();
+        IEnumerable<(SlotRange Slots, NodeId Master)> masters =
+            stored is null ? await keyspace.SlotMap.LeadersAsync(first).ConfigureAwait(false) : stored.Ranges;
+        ImmutableArray<(SlotRange Slots, ClusterNode Master)> ranges =
+            [.. masters.Select(range => (range.Slots, places.GetValueOrDefault(range.Master) ?? any))];
+        return new(
+            [.. ranges.Select(static range => range.Master).Union(places.Values)], ranges,
+            ClusterNode.IdOf(session.Member), stored is null ? status.Term.Value : ServingNodes.FindMap(view, out _),
+            status.Applied.Value)
+        {
+            Division = stored?.Division ?? 0,
+            IsAtFormerMaster = stored is not null && stored.Find(session.Member).Successor != NodeId.None,
+        };
     }
 
     /// <summary>The slots of a node.</summary>
     public IEnumerable<SlotRange> SlotsOf(ClusterNode node) => Ranges.Where(range => range.Master == node).Select(static range => range.Slots);
 
     /// <summary>
-    /// Returns the shards whose keys this node lists and counts: its own, or its master's if it is shown as a replica.
-    /// Cluster clients ask every master and combine the replies.
+    /// Returns the shards whose keys this member lists and counts. Cluster clients ask every master and combine the
+    /// replies. A replica lists all shards, because the map shows it beside every master.
     /// </summary>
     public ImmutableArray<KeyspaceGroup> ListedShards(Keyspace keyspace)
     {
-        ClusterNode? master = Masters.FirstOrDefault(node => node.Id == Me) ?? Masters.FirstOrDefault();
-        SlotRange[] own = master is null ? [] : [.. SlotsOf(master)];
+        SlotRange[] own = [.. Ranges.Where(range => range.Master.Id == Me).Select(static range => range.Slots)];
         ImmutableArray<KeyspaceGroup> listed =
             keyspace.Groups.RemoveAll(group => !Array.Exists(own, slots => slots.Contains(group.Slots.First)));
         return listed.IsEmpty ? keyspace.Groups : listed;
+    }
+
+    /// <summary>Returns the error for a listing that begins with an outdated map, or null.</summary>
+    /// <remarks>Cluster clients fetch the map again after CLUSTERDOWN.</remarks>
+    public string? ObjectionToListing(RedisSession session, CommandSpec spec)
+    {
+        if (session.KnownDivision < Division)
+        {
+            session.KnownDivision = Division;
+            return "CLUSTERDOWN The slots were divided again; fetch the slot map and try again";
+        }
+
+        // The client would add all keys to those of the masters. Only SCAN may repeat keys.
+        return IsAtFormerMaster && !session.ReadsHere && spec.Spread != SpreadForm.Cursor
+            ? "CLUSTERDOWN This member is no longer a master; fetch the slot map and try again, or send READONLY"
+            : null;
     }
 
     /// <summary>What a client is told who should ask another node for a slot; null if this one is right.</summary>

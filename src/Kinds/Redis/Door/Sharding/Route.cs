@@ -23,7 +23,7 @@ internal enum Route : byte
     /// </summary>
     Scatter,
 
-    /// <summary>Like <see cref="Scatter"/>, but a command gets MOVED if another member leads its slot.</summary>
+    /// <summary>Like <see cref="Scatter"/>, but a command gets MOVED if another member is its master.</summary>
     Redirect,
 
     /// <summary>During an upgrade, <see cref="EarlierCrossSlotRunner"/> runs one command atomically.</summary>

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text;
 using Quorate.Core;
 using Quorate.Redis.Machine;
 
@@ -27,18 +26,19 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
     private byte[]? _error;
     private bool _hasWritten;
     private Prng? _random;
+    private ShardBatch? _nextPage; // Continues the SCAN whose replies are being merged.
 
     /// <summary>The user who has sent the commands.</summary>
     public required AccessUser User { get; init; }
 
-    /// <summary>If set, a command gets MOVED when another member leads the shard of its keys.</summary>
+    /// <summary>If set, a command gets MOVED when another member is the master of its keys.</summary>
     public ClusterMap? Map { get; init; }
 
     /// <summary>The shards that the commands with <see cref="CommandTraits.ListsKeys"/> cover.</summary>
     public ImmutableArray<KeyspaceGroup> Listed { get; init; } = keyspace.Groups;
 
-    /// <summary>See <see cref="RedisSession.Listing"/>.</summary>
-    public KeyListing? Listing { get; init; }
+    /// <summary>See <see cref="ClusterMap.ObjectionToListing"/>.</summary>
+    public Func<CommandSpec, string?>? ObjectionToListing { get; init; }
 
     /// <summary>True if each part names the slots that its shard is believed to have.</summary>
     public bool SendsSlots { get; init; }
@@ -53,7 +53,7 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
     public List<AccessDenial> Denials { get; } = [];
 
     /// <summary>The part of each shard that has commands to run.</summary>
-    public IEnumerable<ShardBatch> Parts => _parts.Values;
+    public IEnumerable<ShardBatch> Parts => _nextPage is null ? _parts.Values : _parts.Values.Append(_nextPage);
 
     /// <summary>The slot whose shard runs the whole command, or a negative number if there is none.</summary>
     public static int SlotOf(CommandSpec spec, Arguments words)
@@ -81,7 +81,7 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
             if (Map?.Redirect(slot) is { } moved && CommandSlot.Of(spec, words) >= 0) { Refuse(moved); }
             else { AddWhole(spec, words, slot); }
         }
-        else if (BeginsListing(spec, words) && Listing?.Refresh() == true) { Refuse(KeyListing.Outdated); }
+        else if (BeginsListing(spec, words) && ObjectionToListing?.Invoke(spec) is { } error) { Refuse(error); }
         else if (spec.Spread == SpreadForm.Cursor) { AddScan(spec, words); }
         else if (spec.Spread == SpreadForm.Never)
         {
@@ -114,7 +114,7 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
                 Take(command, reply);
             }
 
-            if (IsPartlyApplied) { return false; }
+            if (IsPartlyApplied || (command.Page is { } page && !TryFill(page))) { return false; }
             Answer(command, to);
             (_seen, _sum, _error, _hasWritten) = (0, 0, null, false);
             _joined.Clear();
@@ -125,7 +125,13 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
 
     private void Take(in Command command, ReadOnlySpan<byte> reply)
     {
-        if (reply[0] == (byte)'-' && command.Form is not (SpreadForm.Whole or SpreadForm.Cursor))
+        if (command.Page is { } page)
+        {
+            AddToPage(page, reply);
+            return;
+        }
+
+        if (reply[0] == (byte)'-' && command.Form != SpreadForm.Whole)
         {
             _error ??= reply.ToArray();
             return;
@@ -151,12 +157,6 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
                 Span<byte> least = _joined.Patch(0, reply.Length); // Replies differ in 0 and 1 alone.
                 for (int i = 0; i < least.Length; i++) { least[i] = Math.Min(least[i], reply[i]); }
                 break;
-            case SpreadForm.Cursor when command.Next > 0 && reply.StartsWith(EndOfScan):
-                ReplyWriter page = new(_joined);
-                page.Array(2);
-                page.BulkInteger(command.Next);
-                _joined.Raw(reply[EndOfScan.Length..]);
-                break;
             default:
                 _joined.Clear();
                 _joined.Raw(reply);
@@ -164,11 +164,35 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
         }
     }
 
-    private static ReadOnlySpan<byte> EndOfScan => "*2\r\n$1\r\n0\r\n"u8;
+    private void AddToPage(ScanPage page, ReadOnlySpan<byte> reply)
+    {
+        _nextPage = null;
+        if (!page.Add(reply) || Listed.FirstOrDefault(shard => shard.Slots.First > page.Slot) is not
+            { Slots.First: > 0 } next)
+        {
+            return;
+        }
+
+        // The page must not show the writes that follow it in a pipeline.
+        page.Cursor = (ulong)CommandSlot.CursorAt(next.Slots.First);
+        if (!page.HasRoom || Added is not null || (isWriting && _next < _commands.Count - 1)) { return; }
+        Arguments words = page.ContinueAt(next.Slots.First);
+        _nextPage = NewPart(next);
+        _nextPage.Batch.Add(words);
+        _nextPage.Specs.Add(CommandTable.Resolve(words)!);
+    }
+
+    // Returns false if a further shard has to run first.
+    private bool TryFill(ScanPage page)
+    {
+        if (_nextPage is not null && _nextPage.TryTake(out ReadOnlySpan<byte> reply)) { AddToPage(page, reply); }
+        return _nextPage is null;
+    }
 
     private void Answer(in Command command, ReplyWriter to)
     {
         if (command.Error is not null) { to.Error(command.Error); }
+        else if (command.Page is { } page) { page.Write(to); }
         else if (_error is not null) { to.Bytes.Raw(_error); }
         else if (command.Form == SpreadForm.Sum) { to.Integer(_sum); }
         else if (command.Form == SpreadForm.Any && _joined.Length == 0) { to.Null(); }
@@ -181,32 +205,21 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
 
     private void Refuse(string error) => _commands.Add(new(SpreadForm.Whole, 0, error));
 
-    private void AddWhole(CommandSpec spec, Arguments words, int slot, long next = 0)
+    private void AddWhole(CommandSpec spec, Arguments words, int slot)
     {
         AddPiece(spec, words, keyspace.GroupOf(slot));
-        _commands.Add(new(spec.Spread == SpreadForm.Cursor ? SpreadForm.Cursor : SpreadForm.Whole, 1, null, next));
+        _commands.Add(new(SpreadForm.Whole, 1));
     }
 
     private static bool BeginsListing(CommandSpec spec, Arguments words) =>
         spec.HasAny(CommandTraits.ListsKeys) && (spec.Spread != SpreadForm.Cursor || words[1] is [(byte)'0']);
 
-    // A scan finishes the shards that it began with, even if other members lead them by now.
     private void AddScan(CommandSpec spec, Arguments words)
     {
-        if (words[1] is [(byte)'0']) { Listing?.BeginScan(Listed); }
-        if (words[1] is [(byte)'0'] && Listed[0].Slots.First is > 0 and var first)
-        {
-            byte[][] moved = [.. Enumerable.Range(0, words.Count).Select(i => words[i].ToArray())];
-            moved[1] = Encoding.ASCII.GetBytes(CommandSlot.CursorAt(first).ToString(CultureInfo.InvariantCulture));
-            words = new Arguments();
-            words.Set(moved);
-        }
-
-        int at = CommandSlot.OfCursor(words[1]);
-        int next = keyspace.Groups
-            .Where(shard => shard.Slots.First > at && (Listed.Contains(shard) || Listing?.Scans(shard) == true))
-            .Select(static shard => shard.Slots.First).FirstOrDefault();
-        AddWhole(spec, words, at, CommandSlot.CursorAt(next));
+        var page = new ScanPage(words) { Slot = CommandSlot.OfCursor(words[1]) };
+        if (words[1] is [(byte)'0'] && Listed[0].Slots.First > 0) { words = page.ContinueAt(Listed[0].Slots.First); }
+        AddPiece(spec, words, keyspace.GroupOf(page.Slot));
+        _commands.Add(new(SpreadForm.Cursor, 1) { Page = page });
     }
 
     private void AddToAll(CommandSpec spec, Arguments words)
@@ -249,14 +262,7 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
 
     private void AddPiece(CommandSpec spec, Arguments words, in KeyspaceGroup of)
     {
-        if (!_parts.TryGetValue(of.Shard, out ShardBatch? part))
-        {
-            _parts[of.Shard] = part = new ShardBatch(of, protocol)
-            {
-                Batch = { TellsUser = of.Shard != keyspace.Shard, LastSlot = SendsSlots ? of.Slots.Last : null },
-            };
-        }
-
+        if (!_parts.TryGetValue(of.Shard, out ShardBatch? part)) { _parts[of.Shard] = part = NewPart(of); }
         if (Added is { } added) { added(of, words); }
         else { part.Batch.Add(words); }
         part.Specs.Add(spec);
@@ -266,11 +272,18 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
         _pieces.Enqueue(part);
     }
 
+    private ShardBatch NewPart(in KeyspaceGroup of) => new(of, protocol)
+    {
+        Batch = { TellsUser = of.Shard != keyspace.Shard, LastSlot = SendsSlots ? of.Slots.Last : null },
+    };
+
     private static long NumberIn(ReadOnlySpan<byte> reply) => long.Parse(
         reply[1..(RespScan.EndOfLine(reply, 0) - 2)], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
 
-    private readonly record struct Command(SpreadForm Form, int Pieces, string? Error = null, long Next = 0)
+    private readonly record struct Command(SpreadForm Form, int Pieces, string? Error = null)
     {
+        public ScanPage? Page { get; init; }
+
         public bool Writes { get; init; }
     }
 }
