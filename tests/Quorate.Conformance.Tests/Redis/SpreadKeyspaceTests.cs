@@ -9,7 +9,7 @@ public sealed class SpreadKeyspaceTests
 {
     private const int Step = 300; // Keys that each client must get written before the next node dies.
 
-    // Goal: redis-py's cluster client and ordinary ones lose nothing that was acknowledged while two nodes are killed in turns, and all get on without one. The map names all leaders.
+    // Goal: redis-py's cluster client and ordinary ones lose nothing that was acknowledged while two nodes are killed in turns, and all get on without one.
     [Fact]
     public void Clients_of_both_kinds_lose_nothing_to_kills()
     {
@@ -34,7 +34,7 @@ public sealed class SpreadKeyspaceTests
         Assert.True(int.Parse(reader.Do("DBSIZE"), CultureInfo.InvariantCulture) >= keys.Length);
     }
 
-    // All leaders are told, and there are several.
+    // All three members are masters.
     private static void WaitForMap(RedisCluster redis)
     {
         using var client = new RedisClient(redis.ClusterPortOf(0));

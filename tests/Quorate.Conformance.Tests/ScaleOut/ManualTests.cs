@@ -282,19 +282,24 @@ public sealed class ManualTests(ITestOutputHelper output) : IDisposable
         }
     }
 
-    // A client of a cluster is told the leader of each group. If it asks another member all the same, one redirection brings it to who answers.
+    // All members give a cluster client the same map, and one redirection brings it to the master of a key.
     private async Task DemandOwnersAsync(ServerProcess[] asked)
     {
+        using var first = new RedisClient(_racks.ClusterPortOf(asked[0]));
+        string map = first.Do("CLUSTER SLOTS");
         foreach (GroupInfo group in (await _racks.KeyspaceAsync(Racks.Keyspace)).Parts)
         {
-            ServerProcess owner = Assert.Single(_racks.Running, server => _racks.Of(server).Id == group.Leader);
-            Assert.Contains(group.Leader, group.Members);
-            string key = Enumerable.Range(0, MostWrites).Select(static i => $"none/{i}").First(one => SlotOf(one) >= group.FirstSlot && SlotOf(one) <= group.LastSlot);
+            string key = Enumerable.Range(0, MostWrites).Select(static i => $"none/{i}")
+                .First(one => SlotOf(one) >= group.FirstSlot && SlotOf(one) <= group.LastSlot);
+            string port = first.Do("GET", key) is ['-', ..] moved
+                ? moved.Split(':')[^1]
+                : $"{_racks.ClusterPortOf(asked[0])}";
+            ServerProcess owner = Assert.Single(_racks.Running, server => $"{_racks.ClusterPortOf(server)}" == port);
             foreach (ServerProcess server in asked.Union([owner]))
             {
                 using var client = new RedisClient(_racks.ClusterPortOf(server));
-                Assert.Contains($"[{group.FirstSlot} {group.LastSlot} [127.0.0.1 {_racks.ClusterPortOf(owner)} ", client.Do("CLUSTER SLOTS"), StringComparison.Ordinal);
-                Assert.Equal(server == owner ? "nil" : $"-MOVED {SlotOf(key)} 127.0.0.1:{_racks.ClusterPortOf(owner)}", client.Do("GET", key));
+                Assert.Equal(map, client.Do("CLUSTER SLOTS"));
+                Assert.Equal(server == owner ? "nil" : $"-MOVED {SlotOf(key)} 127.0.0.1:{port}", client.Do("GET", key));
             }
         }
     }

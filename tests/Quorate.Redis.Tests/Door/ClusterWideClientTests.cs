@@ -198,6 +198,17 @@ public sealed class ClusterWideClientTests
         Assert.False(victim.IsCut);
     }
 
+    [Theory]
+    [InlineData("CONFIG SET requirepass secret")]
+    [InlineData("ACL SETUSER default >secret")]
+    public async Task A_silent_connection_from_before_a_password_stays_logged_in(string change)
+    {
+        RespClient[] silent = [_cluster.Connect(0), _cluster.Connect(1)];
+        Assert.Equal("+OK", await _cluster.Connect(0).Do(change));
+        foreach (RespClient client in silent) { Assert.Equal("+OK", await client.Do("SET a 1")); }
+        Assert.StartsWith("-NOAUTH", await _cluster.Connect(1).Do("SET a 1"), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_connection_keeps_its_id_when_another_member_takes_it_over()
     {

@@ -38,7 +38,7 @@ public sealed class ConvertedSessionTests
     [InlineData("MSET a 1 b 2", "DBSIZE", ":2")]
     [InlineData("MSET a 1 b 2", "MGET a b", "*2 $1 1 $1 2")]
     [InlineData("MSET a 1 b 2", "FLUSHDB;EXISTS a b", "+OK :0")]
-    [InlineData("MSET a 1 b 2", "SCAN 0", "*2 $16 4503599627370496 *1 $1 b")]
+    [InlineData("MSET a 1 b 2", "SCAN 0", "*2 $1 0 *2 $1 b $1 a")]
     [InlineData("SELECT 5;SET a 1", "INCR a;RENAME a b;INCR b", ":2 +OK :3")]
     [InlineData("MULTI;INCR a", "INCR b;EXEC", "+QUEUED *2 :1 :1")]
     [InlineData("MULTI;CLIENT GETNAME", "EXEC", "*1 $-1")]

@@ -8,13 +8,16 @@ using Quorate.Replication;
 
 namespace Quorate.Redis.Tests.Door;
 
-/// <summary>The Redis doors of three members. They share the real machines of a keyspace with two shards.</summary>
+/// <summary>The Redis doors of three members. They share the real machines of a keyspace with several shards.</summary>
 internal sealed class DoorCluster
 {
-    public DoorCluster(DoorScheduler? scheduler = null) =>
+    public DoorCluster(DoorScheduler? scheduler = null, int shards = 2)
+    {
+        Shards = new(shards);
         Members = [new(this, 1, scheduler), new(this, 2, scheduler), new(this, 3, scheduler)];
+    }
 
-    public SpreadNode Shards { get; } = new(2);
+    public SpreadNode Shards { get; }
 
     public IReadOnlyList<Member> Members { get; }
 
@@ -30,6 +33,10 @@ internal sealed class DoorCluster
     public Func<ShardRequest, Task<ProposeResult>, Task<ProposeResult>>? Carry { get; set; }
 
     public RespClient Connect(int member, bool isCluster = false) => new(Members[member].Door, isCluster);
+
+    /// <summary>Sets the mode of one member. The others become full members.</summary>
+    public void SetMode(Member member, MemberMode mode) => Shards.PlacementMap = PlacementTable.Empty.WithTraits(
+        PlacementTable.Empty.Traits.Add(member.Node, new(member.Node, "", 1) { Mode = mode, Until = long.MaxValue }));
 
     /// <summary>Lets time pass. The members that are alive renew their leases every second.</summary>
     public void Pass(int seconds)
@@ -82,6 +89,8 @@ internal sealed class DoorCluster
         public KeyspaceList Keyspaces => All.Keyspaces;
 
         public int Level => _cluster.Level;
+
+        public PlacementTable? PlacementMap => All.PlacementMap;
 
         public IShardCalls? ShardCalls
         {

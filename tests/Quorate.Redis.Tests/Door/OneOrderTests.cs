@@ -145,8 +145,8 @@ public sealed class OneOrderTests
     }
 
     [Theory]
-    [InlineData("SCAN 0", false, @"\*1 \$1 b$")]
-    [InlineData("SCAN 2251799813685248", true, @"\*1 \$1 c$")]
+    [InlineData("SCAN 0 COUNT 1", false, @"\*1 \$1 b$")]
+    [InlineData("SCAN 2251799813685248 COUNT 1", true, @"\*1 \$1 c$")]
     [InlineData("KEYS *", false, @"^\*4 ")]
     [InlineData("DBSIZE", true, "^:4$")]
     [InlineData("INFO keyspace", false, "keys=4,")]

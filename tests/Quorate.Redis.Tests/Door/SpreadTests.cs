@@ -239,9 +239,9 @@ public sealed class SpreadTests
         return MemoryLimit.Read(view)!.Used;
     }
 
-    // Goal: who has asked for the map is sent to the leader; others are served.
+    // Goal: who has asked for the map is sent to the master; others are served.
     [Fact]
-    public async Task Who_knows_the_map_is_told_where_the_leader_is()
+    public async Task A_client_that_knows_the_map_is_redirected_to_the_master()
     {
         var client = new RespClient(_keyspace, isCluster: true);
         var place = new ByteWriter();
@@ -252,25 +252,36 @@ public sealed class SpreadTests
             await _node.ProposeAsync(new(2), place.ToArray(), TestContext.Current.CancellationToken);
         }
 
-        _node[3].OtherLeader = new(0xB2);
-        _node[3].Facts = [new(_node.Node, false, true, true, false), new(new(0xB2), false, true, true, true)];
+        _node[2].OtherLeader = _node[3].OtherLeader = new(0xB2);
+        _node[0].Facts = [new(_node.Node, false, true, true, false), new(new(0xB2), false, true, true, true)];
         Assert.Equal("+OK", await client.Do("SET a 1"));
         string slots = await client.Do("CLUSTER SLOTS");
         Assert.StartsWith("*4 *3 :0 :4095 *4 $8 10.0.0.1 :7000", slots, StringComparison.Ordinal);
         Assert.Contains("*3 :12288 :16383 *4 $8 10.0.0.1 :7001", slots, StringComparison.Ordinal);
         Assert.Equal("-MOVED 15495 10.0.0.1:7001 +OK", await client.DoTogether("SET a 2", "SET b 2"));
         Assert.Equal("*2 $1 1 $1 2", await client.Do("MGET a b"));
-        Assert.Matches("00b2[0-9a-f]* 10.0.0.1:7001@17001 master - 0 0 7 connected 12288-16383", await client.Do("CLUSTER NODES"));
+        Assert.Matches("00b2[0-9a-f]* 10.0.0.1:7001@17001 master - 0 0 1 connected 8192-12287 12288-16383", await client.Do("CLUSTER NODES"));
 
         // A cluster client asks each master for its keys. The key b is in the first shard, and a in the last.
         Assert.Equal(":1 *1 $1 b", await client.DoTogether("DBSIZE", "KEYS *"));
         Assert.Matches("db0:keys=1,", await client.Do("INFO keyspace"));
         Assert.Equal(":2", await new RespClient(_keyspace).Do("DBSIZE"));
-        for (int shard = 0; shard < 4; shard++) { _node[shard].OtherLeader = shard < 3 ? new(0xB2) : null; }
-        Assert.Equal("-" + KeyListing.Outdated, await client.Do("SCAN 0"));
-        Assert.Equal("*2 $1 0 *1 $1 a", await client.Do("SCAN 0"));
-        for (int shard = 0; shard < 4; shard++) { _node[shard].OtherLeader = shard > 0 ? new(0xB2) : null; }
-        Assert.Equal("-" + KeyListing.Outdated, await client.Do("SCAN 0"));
         Assert.Equal("*2 $1 0 *1 $1 b", await client.Do("SCAN 0"));
+    }
+
+    [Fact]
+    public async Task A_page_of_SCAN_continues_in_the_next_shards_until_it_is_full()
+    {
+        var client = new RespClient(_keyspace);
+        await client.Do("MSET a 1 b 2 c 3");
+        Assert.Equal("*2 $1 0 *3 $1 b $1 c $1 a", await client.Do("SCAN 0"));
+        Assert.Equal("*2 $1 0 *1 $1 a", await client.Do("SCAN 0 MATCH a COUNT 100"));
+        Assert.Equal($"*2 $16 {CommandSlot.CursorAt(8192)} *2 $1 b $1 c", await client.Do("SCAN 0 COUNT 2"));
+        Assert.Equal("*2 $1 0 *3 $1 b $1 c $1 a :1", await client.DoTogether("SCAN 0", "DEL a"));
+
+        // A shard that fails ends the page, and the client gets its error with the next one.
+        _node[2].Outcome = RequestOutcome.NoLeader;
+        Assert.Equal($"*2 $16 {CommandSlot.CursorAt(8192)} *2 $1 b $1 c", await client.Do("SCAN 0"));
+        Assert.StartsWith("-", await client.Do($"SCAN {CommandSlot.CursorAt(8192)}"), StringComparison.Ordinal);
     }
 }

@@ -11,5 +11,5 @@ internal static class ClientCommands
 
     // They are known, so that clients get Redis' words for it.
     public static bool IsRefused(CommandSpec spec) =>
-        spec.Name is "cluster|reset" or "replicaof" or "slaveof" or "failover" or "shutdown";
+        spec.Name is "replicaof" or "slaveof" or "failover" or "shutdown";
 }

@@ -59,6 +59,8 @@ internal sealed class SpreadNode : INodeClient
         }
     }
 
+    public PlacementTable? PlacementMap { get; set; }
+
     public FakeMemberClock Clock { get; } = FakeMemberClock.WithoutPauses();
 
     public MemberClock Time => Clock;

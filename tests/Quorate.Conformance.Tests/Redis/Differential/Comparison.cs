@@ -20,18 +20,10 @@ internal sealed class Comparison(int redisPort, int quoratePort) : IDisposable
     /// <summary>Sends the commands as one pipeline, and returns the replies of Redis.</summary>
     public List<Reply> Run(params IReadOnlyList<string[]> commands)
     {
-        // A SCAN ends its pipeline, so that its further pages can be read before the next command changes the keys.
-        int scan = commands.TakeWhile(static command => command is not ["SCAN", ..]).Count();
-        if (scan < commands.Count - 1)
-        {
-            return [.. Run([.. commands.Take(scan + 1)]), .. Run([.. commands.Skip(scan + 1)])];
-        }
-
         int first = Sent.Count;
         Sent.AddRange(commands.Select(static command => string.Join(' ', command.Select(Reply.Quote))));
         List<Reply> expected = Exchange(_redis, commands);
         List<Reply> actual = Exchange(_quorate, commands);
-        if (scan < commands.Count) { actual[scan] = WithFurtherPages(commands[scan], actual[scan]); }
         for (int i = 0; i < commands.Count; i++)
         {
             if (AreEquivalent(commands[i], expected[i], actual[i])) { continue; }
@@ -50,24 +42,16 @@ internal sealed class Comparison(int redisPort, int quoratePort) : IDisposable
         Run([.. keys.Zip(types, static (key, type) => ReadsOf(key, type.Text!)).SelectMany(static reads => reads)]);
     }
 
+    /// <summary>Compares the two sides of one of the <see cref="Conversations"/>.</summary>
+    public void CompareLines(IEnumerable<string> redis, IEnumerable<string> quorate) => Differences.AddRange(
+        from pair in redis.ToList().Zip(quorate.ToList())
+        where pair.First != pair.Second
+        select $"A conversation\n  Redis:   {pair.First}\n  Quorate: {pair.Second}");
+
     public void Dispose()
     {
         _redis.Dispose();
         _quorate.Dispose();
-    }
-
-    // The grammar asks for all keys in one page, but a page of a sharded keyspace ends with its shard.
-    private Reply WithFurtherPages(string[] scan, Reply reply)
-    {
-        var keys = new List<Reply>();
-        while (reply.Items is [{ Text: { } cursor } next, { Items: { } found } page])
-        {
-            keys.AddRange(found);
-            if (cursor == "0") { return reply with { Items = [next, page with { Items = [.. keys] }] }; }
-            reply = Exchange(_quorate, [["SCAN", cursor, .. scan[2..]]])[0];
-        }
-
-        return reply;
     }
 
     // Each reply within that of EXEC gets the masks of its own command.
@@ -96,14 +80,16 @@ internal sealed class Comparison(int redisPort, int quoratePort) : IDisposable
         },
     ];
 
-    private static NetworkStream Connect(int port)
+    /// <summary>Opens a connection.</summary>
+    public static NetworkStream Connect(int port)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, ReceiveTimeout = 60_000 };
         socket.Connect("127.0.0.1", port);
         return new NetworkStream(socket, ownsSocket: true);
     }
 
-    private static List<Reply> Exchange(NetworkStream server, IReadOnlyList<string[]> commands)
+    /// <summary>Sends commands with one write.</summary>
+    public static void Send(NetworkStream server, IReadOnlyList<string[]> commands)
     {
         var request = new StringBuilder();
         foreach (string[] command in commands)
@@ -113,6 +99,11 @@ internal sealed class Comparison(int redisPort, int quoratePort) : IDisposable
         }
 
         server.Write(Encoding.Latin1.GetBytes(request.ToString()));
+    }
+
+    private static List<Reply> Exchange(NetworkStream server, IReadOnlyList<string[]> commands)
+    {
+        Send(server, commands);
         var replies = new BufferedStream(server);
         return [.. commands.Select(_ => Reply.Read(replies))];
     }

@@ -12,6 +12,8 @@ public sealed class RedisDifferentialTests
     private const int Pipelines = 40;
     private const int LongestPipeline = 20;
 
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
     [Fact]
     [Trait("Category", "Long")]
     public void Generated_commands_and_scripts_get_the_replies_of_Redis_8_and_leave_its_data()
@@ -38,7 +40,60 @@ public sealed class RedisDifferentialTests
         // Each shard but the first has one replica, and no member has all of them.
         ulong[] holders = [.. quorate.Shards().Skip(1).Select(static shard => Assert.Single(shard.Members))];
         Assert.Equal(3, holders.Distinct().Count());
-        Compare(quorate, isSharded: true, gateSeeds: 2);
+        Compare(quorate, isSharded: true, gateSeeds: 2, hasAllShards: false);
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task Moving_leaders_and_replicas_do_not_show()
+    {
+        using var quorate = new RedisCluster(3);
+        ServerProcess[] members = [.. quorate.Cluster.Servers];
+        Task comparing = Task.Run(() => Compare(quorate, isSharded: false, gateSeeds: 3), Stop);
+        for (int i = 0; !comparing.IsCompleted; i++)
+        {
+            Operate("member", "move-leader", members[i % 3].Name, "--keyspace", quorate.Keyspace);
+            await Task.WhenAny(comparing, Task.Delay(100, Stop));
+        }
+
+        await comparing;
+
+        // The subscriber's member loses its replica, and then so does the member to which it forwards the connection.
+        using RealRedis redis = RealRedis.StartVersion8();
+        List<string> heard = new Conversations(quorate.PortOf(0), quorate.PortOf(1)).Subscribing(() => Task.Run(() =>
+        {
+            Operate("keyspace", "update", quorate.Keyspace, "--replicas", "1");
+            foreach (ServerProcess member in members)
+            {
+                Operate("member", "drain", member.Name, "--timeout", "60s");
+                Operate("member", "undrain", member.Name);
+            }
+        }));
+        Assert.Equal(new Conversations(redis.Port, redis.Port).Subscribing(() => Task.CompletedTask, heard.Count / 5), heard);
+
+        void Operate(params string[] words)
+        {
+            string error = "";
+            Eventually.True(
+                () => (error = Tool.Quorate([.. words, "-e", quorate.Cluster.Endpoints]) is { ExitCode: not 0 } failed ? failed.Error : "") == "",
+                string.Join(' ', words), () => error);
+        }
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public void A_silent_connection_from_before_a_password_stays_logged_in_as_in_Redis_8()
+    {
+        using var quorate = new RedisCluster(1);
+        using RealRedis redis = RealRedis.StartVersion8();
+        foreach (int port in (int[])[redis.Port, quorate.PortOf(0)])
+        {
+            using RedisClient silent = new(port), setter = new(port);
+            Eventually.True(() => setter.Do("CLIENT LIST").Contains("cmd=NULL", StringComparison.Ordinal));
+            Assert.Equal("OK", setter.Do("CONFIG SET requirepass secret"));
+            using var late = new RedisClient(port);
+            Assert.Equal(("nil", "-NOAUTH Authentication required."), (silent.Do("GET a"), late.Do("GET a")));
+        }
     }
 
     [Fact]
@@ -63,18 +118,24 @@ public sealed class RedisDifferentialTests
         Assert.All(AcceptedDifferences.Masks, mask => Assert.Contains($"\n| {mask.Row} |", page));
     }
 
-    private static void Compare(RedisCluster quorate, bool isSharded, int gateSeeds)
+    private static void Compare(RedisCluster quorate, bool isSharded, int gateSeeds, bool hasAllShards = true)
     {
         using RealRedis redis = RealRedis.StartVersion8("--hz", "500", "--locale-collate", "C");
         var grammar = new Grammar();
         var failures = new List<string>();
         string? firstCommands = null;
+        var expected = new Conversations(redis.Port, redis.Port);
+        var actual = new Conversations(quorate.PortOf(0), quorate.PortOf(quorate.Cluster.Servers.Count() - 1));
         foreach (int seed in Seeds(gateSeeds))
         {
             using var comparison = new Comparison(redis.Port, quorate.PortOf(0));
             try
             {
                 Run(comparison, grammar, seed, isSharded);
+                comparison.CompareLines(expected.Closing(seed), actual.Closing(seed));
+
+                // A member invalidates the keys of the shards that it lacks at once, as the manual says.
+                if (hasAllShards) { comparison.CompareLines(expected.Tracking(seed), actual.Tracking(seed)); }
             }
             catch (IOException lost)
             {

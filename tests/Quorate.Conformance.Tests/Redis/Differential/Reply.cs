@@ -18,7 +18,7 @@ internal sealed record Reply(char Kind, string? Text, Reply[]? Items = null)
         }
 
         (char kind, string rest) = (line[0], line.ToString(1, line.Length - 2));
-        if (kind is not ('$' or '=' or '*' or '%' or '~')) { return new Reply(kind, rest); }
+        if (kind is not ('$' or '=' or '*' or '%' or '~' or '>')) { return new Reply(kind, rest); }
         int length = int.Parse(rest, CultureInfo.InvariantCulture);
         if (length < 0) { return new Reply(kind, null); }
         if (kind is not ('$' or '='))

@@ -1,0 +1,193 @@
+using Quorate.Core;
+using Quorate.Fixtures;
+using Quorate.Redis.Door;
+using Quorate.Redis.Machine;
+using Xunit;
+
+namespace Quorate.Redis.Tests.Door;
+
+/// <summary>Three members serve six shards to cluster clients.</summary>
+public sealed class SlotMapTests
+{
+    private const int Keys = 60;
+
+    private readonly DoorCluster _cluster = new(shards: 6);
+
+    [Fact]
+    public async Task Moving_leaders_replicas_and_automatic_splits_do_not_change_the_map()
+    {
+        SetShards(merged: 2);
+        await PublishAsync(0, 1, 2);
+        string before = await SlotsAsync();
+        Assert.Equal([0, 1, 2], Masters(before));
+
+        for (int shard = 0; shard < 6; shard++) { _cluster.Shards[shard].OtherLeader = new(3); }
+        _cluster.Members[1].LacksSecondShard = true;
+        SetShards(merged: 1);
+        Tick(SlotMapKeeper.FailoverTicks + 1);
+        Assert.Equal(before, await SlotsAsync());
+    }
+
+    [Fact]
+    public async Task A_short_restart_changes_nothing_and_no_listing_is_refused()
+    {
+        string before = await BeginAsync();
+        _cluster.Members[2].IsDead = true;
+        Tick(SlotMapKeeper.FailoverTicks - 1);
+        _cluster.Members[2].IsDead = false;
+        Tick(SlotMapKeeper.FailoverTicks);
+        Assert.Equal(before, await SlotsAsync());
+        Assert.Equal(Keys, await CountAsync(Masters(before), "KEYS *"));
+    }
+
+    [Theory]
+    [InlineData("DBSIZE")]
+    [InlineData("KEYS *")]
+    [InlineData("SCAN 0 COUNT 100")]
+    public async Task After_any_failovers_every_earlier_map_gives_all_keys_or_an_error(string listing)
+    {
+        List<int[]> maps = [Masters(await BeginAsync())];
+        var random = new Random(1);
+        for (int step = 0; step < 16; step++)
+        {
+            DoorCluster.Member member = _cluster.Members[step / 2 == 0 ? 2 : random.Next(3)];
+            foreach (bool isAway in (bool[])[true, false])
+            {
+                if (step % 2 == 0) { member.IsDead = isAway; }
+                else { _cluster.SetMode(member, isAway ? MemberMode.Maintenance : MemberMode.Full); }
+                Tick(SlotMapKeeper.FailoverTicks);
+                maps.Add(Masters(await SlotsAsync()));
+                Assert.Equal(2, maps[^1].Length);
+                if (isAway || step % 2 == 1) { Assert.Equal(!isAway, maps[^1].Contains((int)member.Node.Value - 1)); }
+                Assert.Equal(Keys, await CountAsync(maps[^1], listing));
+            }
+
+            foreach (int[] map in maps)
+            {
+                int? count = await CountAsync(map, listing);
+                Assert.True(listing[0] == 'S' ? count >= Keys : count is null or Keys, $"{count} keys in step {step}");
+            }
+        }
+    }
+
+    [Fact]
+    public async Task An_operator_gives_a_returned_member_slots_again()
+    {
+        await BeginAsync();
+        _cluster.Members[2].IsDead = true;
+        Tick(SlotMapKeeper.FailoverTicks);
+        _cluster.Members[2].IsDead = false;
+        Tick(1);
+        RespClient replica = _cluster.Connect(2, isCluster: true);
+        Assert.Equal($"+OK :{Keys}", await replica.DoTogether("READONLY", "DBSIZE"));
+
+        RespClient old = _cluster.Connect(0, isCluster: true);
+        Assert.Equal("+OK", await replica.Do("CLUSTER RESET"));
+        Assert.Equal([0, 1, 2], Masters(await SlotsAsync()));
+        Assert.Equal(Keys, await CountAsync([0, 1, 2], "DBSIZE"));
+        Assert.StartsWith("-CLUSTERDOWN ", await old.Do("DBSIZE"), StringComparison.Ordinal);
+        Assert.StartsWith(":", await old.Do("DBSIZE"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_new_member_gets_slots()
+    {
+        await PublishAsync(0, 1);
+        Assert.Equal([0, 1], Masters(await SlotsAsync()));
+        await PublishAsync(2);
+        Tick(1);
+        Assert.Equal([0, 1, 2], Masters(await SlotsAsync()));
+    }
+
+    [Fact]
+    public async Task The_slots_are_divided_again_once_an_operator_has_added_all_shards()
+    {
+        SetShards(merged: 5);
+        await PublishAsync(0, 1, 2);
+        string before = await SlotsAsync();
+        SetShards(merged: 3, wanted: 6);
+        Tick(1);
+        Assert.Equal(before, await SlotsAsync());
+        SetShards(merged: 1);
+        Assert.Equal([0, 1, 2], Masters(await SlotsAsync()));
+    }
+
+    [Fact]
+    public async Task During_an_upgrade_no_map_is_stored()
+    {
+        _cluster.Level = FeatureLevel.FifthRelease;
+        await PublishAsync(0, 1, 2);
+        Assert.Equal([0], Masters(await SlotsAsync()));
+        Assert.Null(_cluster.Members[0].Door.SlotMap.ReadNow());
+    }
+
+    // The first address after the two numbers of a range is its master.
+    private static int[] Masters(string slots) =>
+        [.. slots.Split("*4 $5 host").SkipLast(1).Index().Where(static part => !part.Item.EndsWith("*0 ", StringComparison.Ordinal))
+            .Select(part => slots.Split("*4 $5 host")[part.Index + 1][0] - '0').Distinct().Order()];
+
+    // Shows the first shards as one, which they were before their splits.
+    private void SetShards(int merged, int wanted = 0)
+    {
+        KeyspaceGroup[] all = [.. Enumerable.Range(0, 6).Select(i => new KeyspaceGroup(new((ulong)i + 2), SlotRange.Part(i, 6)))];
+        KeyspaceGroup first = all[0] with { Slots = new(0, all[merged - 1].Slots.Last) };
+        Keyspace keyspace = _cluster.Shards.Keyspaces.Find("cache")!;
+        _cluster.Shards.Keyspaces =
+            new(_cluster.Shards.Keyspaces.Next, [keyspace with { Groups = [first, .. all[merged..]], WantedShards = wanted }]);
+    }
+
+    private async Task PublishAsync(params int[] members)
+    {
+        for (int shard = 0; shard < 6; shard++) { _cluster.Shards[shard].OtherLeader = new(1); }
+        foreach (int number in members)
+        {
+            DoorCluster.Member member = _cluster.Members[number];
+            var place = new ByteWriter();
+            ServingNodes.Write(place, member.Node, $"host{number}", 7000);
+            await member.ProposeAsync(new(2), place.ToArray(), TestContext.Current.CancellationToken);
+            member.Door.AddressPublisher = static _ => Task.FromResult(true);
+        }
+    }
+
+    private async Task<string> BeginAsync()
+    {
+        await PublishAsync(0, 1, 2);
+        await _cluster.Connect(0, isCluster: true).DoTogether([.. Enumerable.Range(0, Keys).Select(i => $"SET k{i} 1")]);
+        string slots = await SlotsAsync();
+        Tick(1);
+        return slots;
+    }
+
+    private void Tick(int seconds)
+    {
+        DoorCluster.Member[] alive = [.. _cluster.Members.Where(static member => !member.IsDead)];
+        if (_cluster.Members[0].IsDead) { _cluster.Shards[0].OtherLeader = alive[0].Node; }
+        for (; seconds > 0; seconds--) { Array.ForEach(alive, static member => member.Door.SlotMap.Tick()); }
+    }
+
+    // Returns the map, which all members must give.
+    private async Task<string> SlotsAsync()
+    {
+        var maps = new HashSet<string>(StringComparer.Ordinal);
+        foreach (DoorCluster.Member member in _cluster.Members.Where(static member => !member.IsDead))
+        {
+            maps.Add(await new RespClient(member.Door, isCluster: true).Do("CLUSTER SLOTS"));
+        }
+
+        return Assert.Single(maps);
+    }
+
+    // Returns how many keys new connections to some masters list, or null if one is refused.
+    private async Task<int?> CountAsync(int[] masters, string listing)
+    {
+        int count = 0;
+        foreach (int master in masters)
+        {
+            string reply = await _cluster.Connect(master, isCluster: true).Do(listing);
+            if (reply.StartsWith("-CLUSTERDOWN ", StringComparison.Ordinal)) { return null; }
+            count += reply[0] == ':' ? int.Parse(reply[1..], provider: null) : reply.Count(static c => c == 'k');
+        }
+
+        return count;
+    }
+}
