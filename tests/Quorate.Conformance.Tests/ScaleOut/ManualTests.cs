@@ -299,7 +299,8 @@ public sealed class ManualTests(ITestOutputHelper output) : IDisposable
             {
                 using var client = new RedisClient(_racks.ClusterPortOf(server));
                 Assert.Equal(map, client.Do("CLUSTER SLOTS"));
-                Assert.Equal(server == owner ? "nil" : $"-MOVED {SlotOf(key)} 127.0.0.1:{port}", client.Do("GET", key));
+                string moves = $"-MOVED {SlotOf(key)} 127.0.0.1:{port}";
+                Assert.Equal(server == owner ? "nil" : moves, client.Do("GET", key));
             }
         }
     }

@@ -94,14 +94,16 @@ public sealed class MovingListenerTests
         Assert.True(_client.IsCut);
     }
 
-    private static string[] Texts(string replies) => [.. replies.Split(' ').Where(static word => word is [>= '0' and <= '9'])];
+    private static string[] Texts(string replies) =>
+        [.. replies.Split(' ').Where(static word => word is [>= '0' and <= '9'])];
 
     private static void Apply(RedisKeyspace door, ulong entry, params string[] messages)
     {
         door.Reaches(First, new(entry), EmptyStore.Instance);
         foreach (string[] words in messages.Select(static message => message.Split(' ')))
         {
-            door.Published(Encoding.ASCII.GetBytes(words[0]), Encoding.ASCII.GetBytes(words[1]), words[0] == "slot", First);
+            door.Published(
+                Encoding.ASCII.GetBytes(words[0]), Encoding.ASCII.GetBytes(words[1]), words[0] == "slot", First);
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Quorate.Core;
 using Quorate.Fixtures;
 using Quorate.Redis.Door;
@@ -19,7 +20,7 @@ public sealed class SlotMapTests
         SetShards(merged: 2);
         await PublishAsync(0, 1, 2);
         string before = await SlotsAsync();
-        Assert.Equal([0, 1, 2], Masters(before));
+        Assert.Equal("012", Masters(before));
 
         for (int shard = 0; shard < 6; shard++) { _cluster.Shards[shard].OtherLeader = new(3); }
         _cluster.Members[1].LacksSecondShard = true;
@@ -46,11 +47,12 @@ public sealed class SlotMapTests
     [InlineData("SCAN 0 COUNT 100")]
     public async Task After_any_failovers_every_earlier_map_gives_all_keys_or_an_error(string listing)
     {
-        List<int[]> maps = [Masters(await BeginAsync())];
+        List<string> maps = [Masters(await BeginAsync())];
         var random = new Random(1);
         for (int step = 0; step < 16; step++)
         {
-            DoorCluster.Member member = _cluster.Members[step / 2 == 0 ? 2 : random.Next(3)];
+            char number = step < 2 ? '2' : "012"[random.Next(3)];
+            DoorCluster.Member member = _cluster.Members[number - '0'];
             foreach (bool isAway in (bool[])[true, false])
             {
                 if (step % 2 == 0) { member.IsDead = isAway; }
@@ -58,11 +60,11 @@ public sealed class SlotMapTests
                 Tick(SlotMapKeeper.FailoverTicks);
                 maps.Add(Masters(await SlotsAsync()));
                 Assert.Equal(2, maps[^1].Length);
-                if (isAway || step % 2 == 1) { Assert.Equal(!isAway, maps[^1].Contains((int)member.Node.Value - 1)); }
+                if (isAway || step % 2 == 1) { Assert.Equal(!isAway, maps[^1].Contains(number)); }
                 Assert.Equal(Keys, await CountAsync(maps[^1], listing));
             }
 
-            foreach (int[] map in maps)
+            foreach (string map in maps)
             {
                 int? count = await CountAsync(map, listing);
                 Assert.True(listing[0] == 'S' ? count >= Keys : count is null or Keys, $"{count} keys in step {step}");
@@ -83,8 +85,8 @@ public sealed class SlotMapTests
 
         RespClient old = _cluster.Connect(0, isCluster: true);
         Assert.Equal("+OK", await replica.Do("CLUSTER RESET"));
-        Assert.Equal([0, 1, 2], Masters(await SlotsAsync()));
-        Assert.Equal(Keys, await CountAsync([0, 1, 2], "DBSIZE"));
+        Assert.Equal("012", Masters(await SlotsAsync()));
+        Assert.Equal(Keys, await CountAsync("012", "DBSIZE"));
         Assert.StartsWith("-CLUSTERDOWN ", await old.Do("DBSIZE"), StringComparison.Ordinal);
         Assert.StartsWith(":", await old.Do("DBSIZE"), StringComparison.Ordinal);
     }
@@ -93,10 +95,10 @@ public sealed class SlotMapTests
     public async Task A_new_member_gets_slots()
     {
         await PublishAsync(0, 1);
-        Assert.Equal([0, 1], Masters(await SlotsAsync()));
+        Assert.Equal("01", Masters(await SlotsAsync()));
         await PublishAsync(2);
         Tick(1);
-        Assert.Equal([0, 1, 2], Masters(await SlotsAsync()));
+        Assert.Equal("012", Masters(await SlotsAsync()));
     }
 
     [Fact]
@@ -109,7 +111,7 @@ public sealed class SlotMapTests
         Tick(1);
         Assert.Equal(before, await SlotsAsync());
         SetShards(merged: 1);
-        Assert.Equal([0, 1, 2], Masters(await SlotsAsync()));
+        Assert.Equal("012", Masters(await SlotsAsync()));
     }
 
     [Fact]
@@ -117,23 +119,23 @@ public sealed class SlotMapTests
     {
         _cluster.Level = FeatureLevel.FifthRelease;
         await PublishAsync(0, 1, 2);
-        Assert.Equal([0], Masters(await SlotsAsync()));
+        Assert.Equal("0", Masters(await SlotsAsync()));
         Assert.Null(_cluster.Members[0].Door.SlotMap.ReadNow());
     }
 
-    // The first address after the two numbers of a range is its master.
-    private static int[] Masters(string slots) =>
-        [.. slots.Split("*4 $5 host").SkipLast(1).Index().Where(static part => !part.Item.EndsWith("*0 ", StringComparison.Ordinal))
-            .Select(part => slots.Split("*4 $5 host")[part.Index + 1][0] - '0').Distinct().Order()];
+    // Returns the numbers of the masters. A master directly follows the last slot of its range.
+    private static string Masters(string slots) => string.Concat(
+        Regex.Matches(slots, @":\d+ \*4 \$5 host(\d)").Select(static one => one.Groups[1].Value[0]).Distinct().Order());
 
     // Shows the first shards as one, which they were before their splits.
     private void SetShards(int merged, int wanted = 0)
     {
-        KeyspaceGroup[] all = [.. Enumerable.Range(0, 6).Select(i => new KeyspaceGroup(new((ulong)i + 2), SlotRange.Part(i, 6)))];
+        KeyspaceGroup[] all =
+            [.. Enumerable.Range(0, 6).Select(i => new KeyspaceGroup(new((ulong)i + 2), SlotRange.Part(i, 6)))];
         KeyspaceGroup first = all[0] with { Slots = new(0, all[merged - 1].Slots.Last) };
-        Keyspace keyspace = _cluster.Shards.Keyspaces.Find("cache")!;
+        KeyspaceList list = _cluster.Shards.Keyspaces;
         _cluster.Shards.Keyspaces =
-            new(_cluster.Shards.Keyspaces.Next, [keyspace with { Groups = [first, .. all[merged..]], WantedShards = wanted }]);
+            new(list.Next, [list.Find("cache")! with { Groups = [first, .. all[merged..]], WantedShards = wanted }]);
     }
 
     private async Task PublishAsync(params int[] members)
@@ -152,7 +154,8 @@ public sealed class SlotMapTests
     private async Task<string> BeginAsync()
     {
         await PublishAsync(0, 1, 2);
-        await _cluster.Connect(0, isCluster: true).DoTogether([.. Enumerable.Range(0, Keys).Select(i => $"SET k{i} 1")]);
+        await _cluster.Connect(0, isCluster: true)
+            .DoTogether([.. Enumerable.Range(0, Keys).Select(i => $"SET k{i} 1")]);
         string slots = await SlotsAsync();
         Tick(1);
         return slots;
@@ -178,12 +181,12 @@ public sealed class SlotMapTests
     }
 
     // Returns how many keys new connections to some masters list, or null if one is refused.
-    private async Task<int?> CountAsync(int[] masters, string listing)
+    private async Task<int?> CountAsync(string masters, string listing)
     {
         int count = 0;
-        foreach (int master in masters)
+        foreach (char master in masters)
         {
-            string reply = await _cluster.Connect(master, isCluster: true).Do(listing);
+            string reply = await _cluster.Connect(master - '0', isCluster: true).Do(listing);
             if (reply.StartsWith("-CLUSTERDOWN ", StringComparison.Ordinal)) { return null; }
             count += reply[0] == ':' ? int.Parse(reply[1..], provider: null) : reply.Count(static c => c == 'k');
         }

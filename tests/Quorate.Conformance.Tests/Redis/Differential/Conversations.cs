@@ -84,13 +84,15 @@ internal sealed class Conversations(int port, int otherPort)
         using NetworkStream client = Comparison.Connect(port);
         using NetworkStream other = Comparison.Connect(otherPort);
         Do(other, "CONFIG SET notify-keyspace-events E$");
-        string[] subscriptions = ["SUBSCRIBE news", "PSUBSCRIBE n*", "SSUBSCRIBE slot", "SUBSCRIBE __keyevent@0__:set"];
+        string[] subscriptions =
+            ["SUBSCRIBE news", "PSUBSCRIBE n*", "SSUBSCRIBE slot", "SUBSCRIBE __keyevent@0__:set"];
         foreach (string line in subscriptions) { Do(client, line); }
         Task working = work();
         var heard = new List<string>();
         for (int round = 0; round < minRounds || !working.IsCompleted; round++)
         {
-            string[] lines = [$"PUBLISH news {round}", $"SPUBLISH slot {round}", $"SET {round} 1", $"PUBLISH n {round}"];
+            string[] lines =
+                [$"PUBLISH news {round}", $"SPUBLISH slot {round}", $"SET {round} 1", $"PUBLISH n {round}"];
             Run(other, lines, []);
             heard.AddRange(Enumerable.Range(0, 5).Select(_ => Reply.Read(client).ToString()));
         }

@@ -60,7 +60,8 @@ public sealed class RedisDifferentialTests
 
         // The subscriber's member loses its replica, and then so does the member to which it forwards the connection.
         using RealRedis redis = RealRedis.StartVersion8();
-        List<string> heard = new Conversations(quorate.PortOf(0), quorate.PortOf(1)).Subscribing(() => Task.Run(() =>
+        var own = new Conversations(quorate.PortOf(0), quorate.PortOf(1));
+        List<string> heard = own.Subscribing(() => Task.Run(() =>
         {
             Operate("keyspace", "update", quorate.Keyspace, "--replicas", "1");
             foreach (ServerProcess member in members)
@@ -69,14 +70,15 @@ public sealed class RedisDifferentialTests
                 Operate("member", "undrain", member.Name);
             }
         }));
-        Assert.Equal(new Conversations(redis.Port, redis.Port).Subscribing(() => Task.CompletedTask, heard.Count / 5), heard);
+        var peer = new Conversations(redis.Port, redis.Port);
+        Assert.Equal(peer.Subscribing(static () => Task.CompletedTask, heard.Count / 5), heard);
 
         void Operate(params string[] words)
         {
-            string error = "";
+            Tool.Result? last = null;
             Eventually.True(
-                () => (error = Tool.Quorate([.. words, "-e", quorate.Cluster.Endpoints]) is { ExitCode: not 0 } failed ? failed.Error : "") == "",
-                string.Join(' ', words), () => error);
+                () => (last = Tool.Quorate([.. words, "-e", quorate.Cluster.Endpoints])).ExitCode == 0,
+                string.Join(' ', words), () => last!.Error);
         }
     }
 

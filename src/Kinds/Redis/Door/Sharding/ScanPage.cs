@@ -87,5 +87,6 @@ internal sealed class ScanPage(Arguments words)
         to.Bytes.Raw(_keys.Written);
     }
 
-    private static byte[] Digits(ulong number) => Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture));
+    private static byte[] Digits(ulong number) =>
+        Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture));
 }

@@ -172,7 +172,7 @@ internal sealed record SlotAssignment(
     private SlotAssignment With(SlotMember[] members, (SlotRange Slots, NodeId Master)[] ranges)
     {
         var next = new SlotAssignment(Division, [.. ranges], []);
-        return next with { Members = [.. members.Select(member => member with { Successor = SuccessorOf(member.Node) })] };
+        return next with { Members = [.. members.Select(one => one with { Successor = SuccessorOf(one.Node) })] };
 
         NodeId SuccessorOf(NodeId node) => Array.Exists(ranges, range => range.Master == node) ? NodeId.None
             : Ranges.FirstOrDefault(range => range.Master == node) is var lost && lost.Master == node

@@ -86,13 +86,12 @@ internal sealed class SlotMapKeeper(RedisKeyspace keyspace)
     {
         KeyspaceGroup[] shards = [.. keyspace.Sharded?.Groups ?? [new(first, SlotRange.Part(0, 1))]];
         ShardStatus?[] statuses = [.. shards.Select(shard => Node.StatusOf(shard.Shard))];
-        PlacementReport? report = statuses.Contains(null) ? await keyspace.PlacementsAsync().ConfigureAwait(false) : null;
+        PlacementReport? report =
+            statuses.Contains(null) ? await keyspace.PlacementsAsync().ConfigureAwait(false) : null;
         Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report?.Held() ?? [];
-        return
-        [
-            .. shards.Zip(
-                statuses, (shard, own) => (shard.Slots, own?.LeaderNode ?? held.GetValueOrDefault(shard.Shard).Leader)),
-        ];
+        return [.. shards.Zip(statuses, (shard, own) => (shard.Slots, own?.LeaderNode ?? Reported(shard.Shard)))];
+
+        NodeId Reported(ShardId shard) => held.GetValueOrDefault(shard).Leader;
     }
 
     /// <summary>Follows the failures and modes of the members. One caller calls it once a second.</summary>
@@ -143,7 +142,7 @@ internal sealed class SlotMapKeeper(RedisKeyspace keyspace)
             Node.IsConnectedTo(node) || (map.Find(node).IsUp && _ticksLeft.GetValueOrDefault(node, StartTicks) > 0);
     }
 
-    // True if an operator has raised the number of shards since the last division. Only an operator makes a first split.
+    // True if an operator has added shards since the last division. Only an operator makes a first split.
     private bool HasGrown(SlotAssignment map)
     {
         bool isGrowing = keyspace.IsGrowing;
