@@ -9,7 +9,8 @@ public sealed class SpreadKeyspaceTests
 {
     private const int Step = 300; // Keys that each client must get written before the next node dies.
 
-    // Goal: redis-py's cluster client and ordinary ones lose nothing that was acknowledged while two nodes are killed in turns, and all get on without one.
+    // Goal: redis-py's cluster client and ordinary ones lose nothing that was acknowledged while two nodes are killed
+    // in turns, and all get on without one.
     [Fact]
     public void Clients_of_both_kinds_lose_nothing_to_kills()
     {

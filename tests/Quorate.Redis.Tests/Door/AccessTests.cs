@@ -28,7 +28,7 @@ public sealed class AccessTests
         await client.Session.TakeAsync(RespClient.Words("SET a 1"));
         Assert.True(client.Session.TryBeginBatch());
         client.Session.Runner.Accept(await client.Session.Runner.ProposeFirstAsync());
-        await new RespClient(_first).Do("CONFIG SET requirepass secret");
+        await new RespClient(_second).Do("CONFIG SET requirepass secret");
         await _first.RefreshAsync();
         Assert.Null(client.Session.User);
 

@@ -190,11 +190,11 @@ public sealed class ClusterWideClientTests
     [InlineData("ACL SETUSER default -client")]
     public async Task A_member_that_is_behind_cannot_reach_other_clients_for_a_user_without_the_right(string change)
     {
-        (RespClient victim, RespClient stale) = (_cluster.Connect(1), _cluster.Connect(2));
+        RespClient victim = _cluster.Connect(1);
         await _cluster.Members[2].Door.RefreshAsync();
         _cluster.Members[2].IsDead = true; // It does not hear of the change, and its own calls still arrive.
         await _cluster.Connect(0).Do(change);
-        await stale.Do($"CLIENT KILL ID {victim.Session.Id}");
+        await _cluster.Connect(2).Do($"CLIENT KILL ID {victim.Session.Id}");
         Assert.False(victim.IsCut);
     }
 

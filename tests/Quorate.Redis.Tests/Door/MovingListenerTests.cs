@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Quorate.Redis.Tests.Door;
 
-/// <summary>The keyspace leaves the member of a client that listens. The tests tell each door what it applies.</summary>
+/// <summary>The keyspace leaves the member of a client that listens. The tests apply the entries.</summary>
 public sealed class MovingListenerTests
 {
     private static readonly ShardId First = new(2);

@@ -147,6 +147,15 @@ public sealed class QueryBytesTests
     }
 
     [Fact]
+    public async Task The_request_to_publish_an_address_keeps_its_bytes()
+    {
+        var calls = new List<(ShardRequest, ProposeResult)>();
+        var cluster = new DoorCluster { Answered = (request, answer) => calls.Add((request, answer)) };
+        await cluster.Connect(0, isCluster: true).Do("CLUSTER SLOTS");
+        Assert.Equal(["once 47", "Done ", "once 47", "Done "], calls.SelectMany(Describe));
+    }
+
+    [Fact]
     public async Task Queries_for_messages_and_changes_keep_their_bytes()
     {
         var calls = new List<(ShardRequest, ProposeResult)>();

@@ -192,7 +192,8 @@ public sealed class SpreadTests
     public async Task Users_have_their_rights_in_all_groups()
     {
         var owner = new RespClient(_keyspace);
-        var late = new RespClient(_keyspace);
+        var other = new RedisKeyspace(_node, new(), "cache", RedisKind.Machine.Id); // It learns of no change.
+        var late = new RespClient(other);
         Assert.Equal("+OK", await owner.Do("MSET a 1 b 2"));
         Assert.Equal("+OK", await owner.Do("ACL SETUSER app on >secret ~a* +@all"));
         Assert.Equal("+OK", await owner.Do("CONFIG SET requirepass strong"));
@@ -260,7 +261,9 @@ public sealed class SpreadTests
         Assert.Contains("*3 :12288 :16383 *4 $8 10.0.0.1 :7001", slots, StringComparison.Ordinal);
         Assert.Equal("-MOVED 15495 10.0.0.1:7001 +OK", await client.DoTogether("SET a 2", "SET b 2"));
         Assert.Equal("*2 $1 1 $1 2", await client.Do("MGET a b"));
-        Assert.Matches("00b2[0-9a-f]* 10.0.0.1:7001@17001 master - 0 0 1 connected 8192-12287 12288-16383", await client.Do("CLUSTER NODES"));
+        Assert.Matches(
+            "00b2[0-9a-f]* 10.0.0.1:7001@17001 master - 0 0 1 connected 8192-12287 12288-16383",
+            await client.Do("CLUSTER NODES"));
 
         // A cluster client asks each master for its keys. The key b is in the first shard, and a in the last.
         Assert.Equal(":1 *1 $1 b", await client.DoTogether("DBSIZE", "KEYS *"));

@@ -54,7 +54,8 @@ internal sealed class TrackingMode
     public byte[] Encode()
     {
         var bytes = new ByteWriter();
-        foreach (bool flag in (bool[])[IsBroadcast, IsOptIn, IsOptOut, IsNoLoop, Caching.HasValue]) { bytes.Bool(flag); }
+        bool[] flags = [IsBroadcast, IsOptIn, IsOptOut, IsNoLoop, Caching.HasValue];
+        foreach (bool flag in flags) { bytes.Bool(flag); }
         if (Caching is { } caching) { bytes.Bool(caching); }
         foreach (string prefix in Prefixes) { bytes.Bytes(Encoding.Latin1.GetBytes(prefix)); }
         return bytes.ToArray();

@@ -125,7 +125,7 @@ internal sealed class RedisSession
         init => (field, KnownDivision) = (value, value ? Keyspace.SlotMap.ReadNow()?.Division ?? 0 : 0);
     }
 
-    /// <summary>The <see cref="SlotAssignment.Division"/> when a cluster client connected or last got the map.</summary>
+    /// <summary>The <see cref="SlotAssignment.Division"/> when the client connected or last got the map.</summary>
     public ulong KnownDivision { get; set; }
 
     /// <summary>The member whose port the client has connected to.</summary>

@@ -111,7 +111,7 @@ internal sealed class SessionSubscriptions(RedisSession session)
         if (_toListen.Count > 0) { BeginToListen(); }
     }
 
-    /// <summary>Stops the messages before the client moves to another member, and notes where they have stopped.</summary>
+    /// <summary>Stops the messages before the client moves to another member, and notes their position.</summary>
     public void Suspend()
     {
         if (!HasAny || _suspendedAt is not null) { return; }
@@ -123,7 +123,7 @@ internal sealed class SessionSubscriptions(RedisSession session)
         }
     }
 
-    /// <summary>Returns shard | entry | count | to the end: kind u8, name bytes. It is empty without any name.</summary>
+    /// <summary>Returns shard | entry | count | to the end: kind u8, name bytes. It may be empty.</summary>
     public byte[] Encode()
     {
         if (_suspendedAt is not { } position) { return []; }

@@ -51,7 +51,7 @@ internal sealed class SessionTracking(RedisSession session)
         return true;
     }
 
-    /// <summary>Continues the tracking of another member. Keys may have changed since, so all are invalidated.</summary>
+    /// <summary>Continues the tracking of another member. It invalidates all keys, which may have changed.</summary>
     public async ValueTask<bool> TryResumeAsync(byte[] encoded)
     {
         var mode = TrackingMode.Decode(encoded);

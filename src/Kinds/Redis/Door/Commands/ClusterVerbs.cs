@@ -60,13 +60,14 @@ internal static class ClusterVerbs
     private static DoorVerb Mapped(Action<ClusterMap, Arguments, ReplyWriter> answer, bool follows = false) =>
         async (session, words, reply) =>
         {
+            session.FollowsMap |= follows;
             if (await ClusterMap.ReadCurrentAsync(session).ConfigureAwait(false) is not { Nodes.Length: > 0 } map)
             {
                 reply.Error("CLUSTERDOWN The cluster is down");
                 return;
             }
 
-            if (follows) { (session.FollowsMap, session.KnownDivision) = (true, map.Division); }
+            if (follows) { session.KnownDivision = map.Division; }
             answer(map, words, reply);
         };
 

@@ -20,7 +20,7 @@ internal sealed record ClusterNode(string Id, string Host, int Port)
 /// The slot map as a cluster client sees it: the <see cref="SlotAssignment"/> with the members' addresses. A member
 /// without slots is shown as a replica of the first master. Any member can answer any command.
 /// </summary>
-/// <param name="Nodes">The members that are up and have an address. The masters come first, in the order of slots.</param>
+/// <param name="Nodes">The members that are up and have an address. The masters come first.</param>
 /// <param name="Ranges">The master of each range of slots, in their order.</param>
 /// <param name="Me">The member that the client has connected to.</param>
 /// <param name="Epoch">Grows with each change.</param>
