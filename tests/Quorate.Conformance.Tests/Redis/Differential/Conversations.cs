@@ -43,7 +43,7 @@ internal sealed class Conversations(int port, int otherPort)
         {
             Do(client, "CLIENT SETNAME closing");
             Comparison.Send(client, [["BLPOP", "jobs", "0"], ["RPUSH", "jobs", "late"]]);
-            Eventually.True(() => Do(other, "CLIENT LIST").Text!.Contains(" flags=b ", StringComparison.Ordinal));
+            Eventually.True(() => Do(other, "CLIENT LIST").Text!.Contains(" cmd=blpop ", StringComparison.Ordinal));
         }
 
         Eventually.True(() => !Do(other, "CLIENT LIST").Text!.Contains("name=closing", StringComparison.Ordinal));
@@ -67,7 +67,9 @@ internal sealed class Conversations(int port, int otherPort)
             string[] read = [$"MGET {Key(random)} {Key(random)}"];
             Run(client, mode == "ON OPTIN" && random.Next(2) == 0 ? ["CLIENT CACHING YES", .. read] : read, keys);
             string[] write = Write(random, step);
-            bool isOwn = random.Next(2) == 0;
+
+            // The declared keys of a client's own script may be invalidated although it has not read them.
+            bool isOwn = random.Next(2) == 0 && !write[0].StartsWith("EVAL", StringComparison.Ordinal);
             Run(isOwn ? client : other, write, keys);
 
             // A client's own write invalidates its cache before its next reply. That of another member takes a read.

@@ -1,6 +1,5 @@
 using Quorate.Core;
 using Quorate.Node;
-using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Quorate.Core;
-using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
 
