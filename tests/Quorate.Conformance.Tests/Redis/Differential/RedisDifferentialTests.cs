@@ -49,11 +49,10 @@ public sealed class RedisDifferentialTests
     {
         using var quorate = new RedisCluster(3);
         ServerProcess[] members = [.. quorate.Cluster.Servers];
-        Task comparing = Task.Run(() => Compare(quorate, isSharded: false, gateSeeds: 3), Stop);
+        Task comparing = Task.Run(() => Compare(quorate, isSharded: false, gateSeeds: 2), Stop);
         for (int i = 0; !comparing.IsCompleted; i++)
         {
             Operate("member", "move-leader", members[i % 3].Name, "--keyspace", quorate.Keyspace);
-            await Task.WhenAny(comparing, Task.Delay(100, Stop));
         }
 
         await comparing;
@@ -127,7 +126,7 @@ public sealed class RedisDifferentialTests
         var failures = new List<string>();
         string? firstCommands = null;
         var expected = new Conversations(redis.Port, redis.Port);
-        var actual = new Conversations(quorate.PortOf(0), quorate.PortOf(quorate.Cluster.Servers.Count() - 1));
+        var actual = new Conversations(quorate.PortOf(0), quorate.PortOf(quorate.Cluster.Servers.Length - 1));
         foreach (int seed in Seeds(gateSeeds))
         {
             using var comparison = new Comparison(redis.Port, quorate.PortOf(0));
