@@ -19,8 +19,9 @@ internal sealed class SlotMapKeeper(RedisKeyspace keyspace)
     private const int StartTicks = 15;
     private const int MaxAttempts = 3;
 
-    // This is longer than an election, and shorter than the connect timeouts of the client libraries.
+    // A client waits through an election for the first map. For a later one, ioredis waits only a second.
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RefreshTimeout = TimeSpan.FromMilliseconds(700);
 
     private readonly Dictionary<NodeId, int> _ticksLeft = []; // Only the tick uses it.
     private volatile Stored? _stored;
@@ -74,11 +75,15 @@ internal sealed class SlotMapKeeper(RedisKeyspace keyspace)
             await Task.WhenAll(others, keyspace.TryPublishAddressAsync().AsTask()).ConfigureAwait(false);
         }
 
-        return await TryChangeAsync(async (map, first, view) => divides || map.Ranges.IsEmpty || HasGrown(map)
-            ? map.Divide(
-                await MembersAsync(map, first, view, Node.IsConnectedTo).ConfigureAwait(false),
-                await LeadersAsync(first).ConfigureAwait(false))
-            : map).ConfigureAwait(false);
+        TimeSpan limit = divides || Known is null ? LeaderTimeout : RefreshTimeout;
+        return await TryChangeAsync(DivideIfDueAsync, limit).ConfigureAwait(false);
+
+        async Task<SlotAssignment> DivideIfDueAsync(SlotAssignment map, ShardId first, IReadView view) =>
+            divides || map.Ranges.IsEmpty || HasGrown(map)
+                ? map.Divide(
+                    await MembersAsync(map, first, view, Node.IsConnectedTo).ConfigureAwait(false),
+                    await LeadersAsync(first).ConfigureAwait(false))
+                : map;
     }
 
     /// <summary>Lists the slots and the leader of each shard. An unknown leader is the default.</summary>
@@ -125,7 +130,7 @@ internal sealed class SlotMapKeeper(RedisKeyspace keyspace)
             if (view is null || AreSame(known, await PlanAsync(known, shard, view).ConfigureAwait(false))) { return; }
         }
 
-        await TryChangeAsync(PlanAsync).ConfigureAwait(false);
+        await TryChangeAsync(PlanAsync, LeaderTimeout).ConfigureAwait(false);
     }
 
     private async Task<SlotAssignment> PlanAsync(SlotAssignment map, ShardId first, IReadView view)
@@ -172,9 +177,10 @@ internal sealed class SlotMapKeeper(RedisKeyspace keyspace)
             member is { IsStandby: true } ? MemberMode.Leaving : member?.ModeAt(clock) ?? MemberMode.Full;
     }
 
-    private async ValueTask<bool> TryChangeAsync(Func<SlotAssignment, ShardId, IReadView, Task<SlotAssignment>> change)
+    private async ValueTask<bool> TryChangeAsync(
+        Func<SlotAssignment, ShardId, IReadView, Task<SlotAssignment>> change, TimeSpan limit)
     {
-        using var timeout = new CancellationTokenSource(LeaderTimeout, keyspace.Scheduler);
+        using var timeout = new CancellationTokenSource(limit, keyspace.Scheduler);
         for (int attempt = 0; attempt < MaxAttempts && keyspace.Find() is { } first; attempt++)
         {
             var command = new ByteWriter();
