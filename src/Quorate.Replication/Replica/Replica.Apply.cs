@@ -166,6 +166,7 @@ internal sealed partial class Replica
         Invariant.Holds(!_steps.IsActive && !_applier.IsPaused, $"a half-applied entry follows {position}");
         _machine.Finish(_engine);
         _engine.Publish(position);
+        _machine.NoteApplied(position.Index, _engine);
         _restore.Published();
         _raft.Applied(position.Index);
         _loop.WriteMemory.Note(this);
@@ -352,6 +353,7 @@ internal sealed partial class Replica
         _check.EndHash();
         _check.Load();
         _restore.Open();
+        _machine.NoteApplied(snapshot.Position.Index, _engine);
         ReadClusterRecords();
         Splits.Load();
         ResetForgotten();
