@@ -33,6 +33,31 @@ public sealed class ExpiryTimeTests
         Assert.Null(_redis.Machine.NextDeadline);
     }
 
+    [Fact]
+    public void Timers_become_rare_while_the_date_stands_still_just_before_a_deadline()
+    {
+        _redis.Do("SET k v PX 20");
+        long date = _redis.UnixTime;
+        int timers = 0;
+        for (int tick = 0; tick < 6000; tick++)
+        {
+            _redis.Clock += 10;
+            _redis.UnixTime = date;
+            if (_redis.Machine.NextDeadline > _redis.Clock) { continue; }
+            _redis.Machine.NoteTime(_redis.Clock, HybridTime.FromUnixMilliseconds(date), _redis.Level, _redis.Store);
+            _redis.Machine.ApplyTimer(new LogIndex(100 + (ulong)timers++), _redis.Clock, _redis.Store);
+            _redis.Machine.Finish(_redis.Store);
+        }
+
+        Assert.InRange(timers, 1, 15);
+        Assert.Equal(":1", _redis.Read("DBSIZE"));
+
+        // The first entry with a later date ends the wait.
+        _redis.UnixTime += 20 + Expiry.Slack;
+        _redis.Tick();
+        Assert.Equal(":0", _redis.Read("DBSIZE"));
+    }
+
     [Theory]
     [InlineData(FeatureLevel.Redis8Commands)]
     [InlineData(FeatureLevel.AgreedTime)]

@@ -8,6 +8,7 @@ namespace Quorate.Simulation.Tests;
 /// swarm 5000043         SleepTests.A_newcomer_that_was_cut_off_at_once_is_woken
 /// groups 700034         LogGroupTests.A_fetched_offset_is_judged_by_the_time_of_its_request
 /// planner 593           PlacementBookTests.A_member_that_gets_the_only_copy_is_needed_until_its_group_has_let_it_go
+/// redis 734010          ExpiryTimeTests.Timers_become_rare_while_the_date_stands_still_just_before_a_deadline
 /// scale 135             RecallTests.A_confirmation_that_is_lost_after_the_questions_is_asked_for_again
 /// scale 267             GroupChangeTests.A_first_voter_is_there_until_the_map_drops_it
 /// scale 1988            SleepTests.A_learner_wakes_a_leader_that_has_stood_still
@@ -100,6 +101,7 @@ internal static class Seeds
         ("group-protocols", 101300025), // A member that a fault had removed directly kept serving a consumer.
         ("groups", 42), // A fault removed the only voter of a shard, which a server refuses.
         ("notifications", 98001020), // The check took its hashes before the last commit record was gone.
+        ("redis", 734010), // Timers never ended while the date stood still just before a key's deadline.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

@@ -40,6 +40,8 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private bool _isNewlyOpen;
     private bool _hasSplit; // The host opens the machine again, but no entry is skipped.
     private long? _dateLead; // The last entry's stamp less its time of the shard's clock.
+    private (long Date, long Since)? _lastDate; // The last entry's date, and the shard's clock when it first appeared.
+    private long _keysNotBefore; // On the shard's clock. It delays the timers of keys while the date stands still.
 
     /// <inheritdoc/>
     public int ConvertedPercent => Slots != default ? 100 : _head?.Conversion?.Percent ?? 0;
@@ -71,7 +73,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     // The next deadline of a key on the shard's clock. Until an entry has related the two clocks, it may be now.
     private long? KeysDue => _due is not { } due || _head?.Origin is not { } origin ? _due
         : due == 0 || _dateLead is not { } lead ? 0
-        : (long)Int128.Clamp((Int128)due + origin - lead, 0, long.MaxValue);
+        : (long)Int128.Clamp((Int128)due + origin - lead, _keysNotBefore, long.MaxValue);
 
     private Pacer Pacer => _pacer ??= new Pacer(Pause);
 
@@ -93,7 +95,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         _subscribersDue = new SubscriberTable(store).NextExpiry;
         _head = StateHead.Read(store);
         JournalCleanup.Open(ChangeJournal.Read(store)?.Expiry);
-        (_data, _store, _deferred, _dateLead) = (null, null, default, null);
+        (_data, _store, _deferred, _dateLead, _lastDate) = (null, null, default, null, null);
         if (_head is null)
         {
             _due = null;
@@ -283,12 +285,20 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         if (_head.Conversion?.Due <= due) { new SlotMover(data, store).ApplyTimer(); }
         data.WriteJournal(store);
         _due = data.NextDeadline;
+
+        // While the date stands still, a later deadline comes no closer, so each wait for it is twice as long.
+        _keysNotBefore = _due > data.Clock && _lastDate is (_, var since) && due > since ? due + (due - since) : 0;
     }
 
     /// <inheritdoc/>
     public void NoteTime(long clock, HybridTime stamp, int level, IStoreWriter store)
     {
         (_dateLead, _level) = (stamp.UnixMilliseconds - clock, level);
+        if (_lastDate?.Date != stamp.UnixMilliseconds)
+        {
+            (_lastDate, _keysNotBefore) = ((stamp.UnixMilliseconds, clock), 0);
+        }
+
         if (_head is null) { return; }
 
         // Keys of an earlier release keep their remaining time. A prepared part must settle by its trial's rule.
