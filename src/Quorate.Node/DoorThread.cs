@@ -3,7 +3,10 @@ using Quorate.Node.Loop;
 
 namespace Quorate.Node;
 
-/// <summary>What a thread that serves clients tells the node of the request that it brings, and what it does for the node in return. All of it is this thread's alone.</summary>
+/// <summary>
+/// Thread-local state of a thread that serves clients: its hints about the requests that it submits, and the work that
+/// it has taken over from the node's threads.
+/// </summary>
 public static class DoorThread
 {
     [ThreadStatic]
@@ -22,7 +25,7 @@ public static class DoorThread
     private static NodeLoop? _owedTurn;
 
     [ThreadStatic]
-    private static Queue<NodeLoop>? _deferred; // Data loops that have got items from this thread, and no wake-up.
+    private static Queue<NodeLoop>? _deferred; // Data loops to which this thread has posted items without waking them.
 
     [ThreadStatic]
     private static int _owedCommands;
@@ -34,11 +37,12 @@ public static class DoorThread
     private static bool _runsLoop;
 
     private const int MaxInlineBytes = 128 * 1024;
-    private const int MostTurns = 16; // That one call of DoOwed runs: clients who ask again and again do not hold the thread for ever.
+    private const int MostTurns = 16; // Per call of DoOwed, so that busy clients cannot hold the thread forever.
 
     /// <summary>
-    /// True while the door has further requests at hand. Then a thread that brings one does not run the sleeping loop in its place (a lone client's
-    /// way, which saves two wake-ups): it wakes the loop and brings the next, and all of them become one batch.
+    /// True while the door has more requests ready. The thread then wakes the loop and submits the next request, so
+    /// that all of them form one batch. Otherwise it may run the sleeping loop itself, which saves a single client two
+    /// wake-ups.
     /// </summary>
     public static bool HasMore
     {
@@ -47,8 +51,9 @@ public static class DoorThread
     }
 
     /// <summary>
-    /// Who brings requests now, if all he does with a result is to write an answer, and wait for nothing: then any thread of the node may run what follows. Null: that is the
-    /// thread pool's, since a caller that blocks would hold up the log.
+    /// The caller that is submitting requests, if its continuations only write a reply and never block. Any thread of
+    /// the node may run those. If it is null, continuations run on the thread pool, because a caller that blocks would
+    /// delay the log.
     /// </summary>
     public static IInlineCaller? Caller
     {
@@ -57,17 +62,23 @@ public static class DoorThread
     }
 
     /// <summary>
-    /// Lends this thread to the node for good: the requests that it brings while the node's own threads sleep are worked on here, all in one turn with one sync, and answered
-    /// here, which saves the wake-ups; but only when it calls <see cref="DoOwed"/>. It must do that whenever it has brought its requests, before it waits for anything: until
-    /// then the node stands still.
+    /// Lends this thread to the node permanently. While the node's own threads sleep, this thread processes the
+    /// requests that it submits, in one turn with one fsync, and replies to them. That saves the wake-ups.
+    /// The work happens in <see cref="DoOwed"/>. The thread must call it after submitting its requests and before it
+    /// waits for anything, because the node makes no progress until then.
     /// </summary>
-    /// <param name="waits">Called before the thread reads from the disk or syncs, so that another can take over; often, and must not throw.</param>
+    /// <param name="waits">
+    /// Called before the thread reads from the disk or syncs, so that another thread can take over its clients. It is
+    /// called often, and must not throw.
+    /// </param>
     public static void Lend(Action waits) => _waits = waits;
 
-    /// <summary>True if this thread is lent: what is answered on it goes on while its clients ask.</summary>
+    /// <summary>True if this thread is lent to the node; see <see cref="Lend"/>.</summary>
     public static bool IsLent => _waits is not null;
 
-    /// <summary>True if this thread owes the node something: <see cref="DoOwed"/> is to be called soon.</summary>
+    /// <summary>
+    /// True if this thread has taken over work from the node, and must call <see cref="DoOwed"/> soon.
+    /// </summary>
     public static bool IsOwing => _owed is not null || _owedTurn is not null || _deferred is { Count: > 0 };
 
     /// <summary>True while this thread is within a turn of a loop, where doors' callbacks run too.</summary>
@@ -82,7 +93,7 @@ public static class DoorThread
     /// </summary>
     internal static bool MayHelp => !_runsLoop && _owedTurn is null;
 
-    /// <summary>Does what this thread owes the node; may take as long as the disk. Throws nothing.</summary>
+    /// <summary>Does the work that this thread has taken over. It may wait for the disk, and never throws.</summary>
     public static void DoOwed()
     {
         for (int turns = 0; IsOwing;)
@@ -106,7 +117,7 @@ public static class DoorThread
         }
     }
 
-    // True: this thread will run the sleeping loop's turn when it has brought all its requests.
+    // Returns true if this thread will run the sleeping loop's turn after it has submitted all its requests.
     internal static bool TryOwe(NodeLoop loop)
     {
         if (_waits is null || _owedTurn is not null) { return false; }
@@ -114,8 +125,8 @@ public static class DoorThread
         return true;
     }
 
-    // True: the caller posts to this data loop without a wake-up, because DoOwed will run it or wake it. Unlike an owed
-    // turn, this keeps no other thread from doing so first.
+    // Returns true if the caller may post to this data loop without waking it, because DoOwed will run it or wake it.
+    // Unlike an owed turn, this does not keep another thread from doing so first.
     internal static bool TryDefer(NodeLoop loop)
     {
         if (loop.Index == 0 || _waits is null || !MayHelp) { return false; }
@@ -131,7 +142,7 @@ public static class DoorThread
         while (_deferred?.TryDequeue(out NodeLoop? loop) == true) { loop.Inbox.HelpOrWake(mayHelp: false); }
     }
 
-    // Much work from several clients goes to the loop's own thread, so that parsing, syncing and applying overlap.
+    // Leaves a large batch of several commands to the loop's own thread, so that parsing, syncing and applying overlap.
     internal static void NoteProposal(NodeLoop loop, int bytes)
     {
         if (_owedTurn != loop && _deferred is not { Count: > 0 }) { return; }
@@ -140,7 +151,7 @@ public static class DoorThread
         LeaveLoops();
     }
 
-    // True: this thread will call SyncHere.
+    // Returns true if this thread takes over the next fsync. It then calls SyncHere or TakeBack.
     internal static bool TryOwe(SyncThread log)
     {
         if (_waits is null || _owed is not null) { return false; }
@@ -173,7 +184,7 @@ public static class DoorThread
     }
 }
 
-/// <summary>A caller that answers briefly; see <see cref="DoorThread.Caller"/>.</summary>
+/// <summary>A caller whose continuations only write a reply; see <see cref="DoorThread.Caller"/>.</summary>
 public interface IInlineCaller
 {
     /// <summary>

@@ -2,9 +2,12 @@ using System.Diagnostics;
 
 namespace Quorate.Node;
 
-/// <summary>When an entry of a shard's log passed the stages on one node, by its <see cref="Stopwatch.GetTimestamp"/>; 0: not yet, or not known any more.</summary>
-/// <param name="Logged">It was in the node's log.</param>
-/// <param name="Synced">The node's disk had it.</param>
-/// <param name="Agreed">The node knew that a majority had it.</param>
-/// <param name="Applied">The node's state had it.</param>
+/// <summary>
+/// When an entry of a shard's log reached each stage on one node, as values of <see cref="Stopwatch.GetTimestamp"/>. A
+/// value is 0 if the entry has not reached that stage, or the time is forgotten.
+/// </summary>
+/// <param name="Logged">When the node appended the entry.</param>
+/// <param name="Synced">When the entry was durable on the node's disk.</param>
+/// <param name="Agreed">When the node learned that the entry was committed.</param>
+/// <param name="Applied">When the node applied the entry.</param>
 public readonly record struct EntryMoments(long Logged, long Synced, long Agreed, long Applied);

@@ -2,14 +2,16 @@ using Quorate.Core;
 
 namespace Quorate.Node;
 
-/// <summary>Why a node stopped by itself. Nothing was acknowledged after it; the process must exit.</summary>
-/// <param name="Cause">What was thrown.</param>
+/// <summary>
+/// The reason why a node stopped itself. It acknowledges nothing afterwards, and the process must exit.
+/// </summary>
+/// <param name="Cause">The exception.</param>
 public sealed record FatalError(Exception Cause)
 {
-    /// <summary>Exit code for damage: something durable does not read back as written.</summary>
+    /// <summary>The exit code for corruption: durable data does not read back as it was written.</summary>
     public const int IntegrityExitCode = 12;
 
-    /// <summary>What the process should exit with: 12 for damaged or lost files, 1 for everything else.</summary>
+    /// <summary>The process's exit code: 12 for damaged or lost files, and 1 for everything else.</summary>
     public int ExitCode => Cause is DiskException { Fault: DiskFault.NotFound } ? IntegrityExitCode : ExitCodeOf(Cause);
 
     /// <summary>The exit code for an exception of <see cref="NodeRuntime.Start"/> or of the node's threads.</summary>

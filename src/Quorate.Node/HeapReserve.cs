@@ -11,11 +11,11 @@ internal static class HeapReserve
     // The collection of a larger heap might last until the other members hold an election.
     private const long MaxLimit = 1L << 30;
 
-    // Requests, flushes and merges of large values allocate this much between two turns of a loop.
+    // Requests, flushes and compactions of large values allocate this much between two turns of a loop.
     private const long MinReserve = 32L << 20;
 
-    private static long _nextCheck = long.MaxValue; // In bytes that the process has allocated.
-    private static long _committed; // After the last collection that this class ran.
+    private static long _nextCheck = long.MaxValue; // The total of allocated bytes at which the next check is due.
+    private static long _committed; // The committed bytes after the last collection that this class ran.
 
     /// <summary>Begins to watch the heap. Only a process that does nothing but serve calls it.</summary>
     public static void Enable() => Volatile.Write(ref _nextCheck, 0);
@@ -33,7 +33,7 @@ internal static class HeapReserve
         // The runtime reports the committed memory only as of the last collection.
         long growth = GC.GetTotalMemory(forceFullCollection: false) - (last.HeapSizeBytes - last.FragmentedBytes);
 
-        // A heap that is really full gets half of what is left, or it would be collected again and again.
+        // The reserve is at most half of what was left free, or a full heap would be collected again and again.
         long reserve = Math.Min(Math.Max(limit / 10, MinReserve), (limit - _committed) / 2);
         if (last.TotalCommittedBytes + growth > limit - reserve)
         {

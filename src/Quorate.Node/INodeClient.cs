@@ -6,42 +6,48 @@ using Quorate.Replication;
 
 namespace Quorate.Node;
 
-/// <summary>What became of a command.</summary>
-/// <param name="Outcome">What happened; only <see cref="RequestOutcome.Unknown"/> leaves it open.</param>
-/// <param name="Reply">The machine's reply if done; the receiver's to keep.</param>
+/// <summary>The result of a proposal.</summary>
+/// <param name="Outcome">
+/// The outcome. Only <see cref="RequestOutcome.Unknown"/> leaves open whether the command was applied.
+/// </param>
+/// <param name="Reply">The state machine's reply, if the outcome is Done. The caller may keep it.</param>
 public readonly record struct ProposeResult(RequestOutcome Outcome, ReadOnlyMemory<byte> Reply)
 {
-    /// <summary>Where the time went; null if it was quick and went well.</summary>
+    /// <summary>The request's timings; null if it succeeded quickly and tracing is off.</summary>
     public RequestTimes? Times { get; init; }
 }
 
-/// <summary>What became of a read.</summary>
-/// <param name="Outcome">What happened; a read that failed changed nothing.</param>
-/// <param name="View">If done: the view, to be disposed by the receiver. Else null.</param>
-/// <param name="Clock">If done and linearizable: what the shard's clock shows, as <see cref="ReadRequest.Clock"/>. Else 0.</param>
+/// <summary>The result of a read.</summary>
+/// <param name="Outcome">The outcome. A failed read has no effect.</param>
+/// <param name="View">The view if the outcome is Done, and otherwise null. The caller disposes of it.</param>
+/// <param name="Clock">
+/// The shard's clock (<see cref="ReadRequest.Clock"/>) for a successful linearizable read, and otherwise 0.
+/// </param>
 public readonly record struct ReadResult(RequestOutcome Outcome, IReadView? View, long Clock = 0)
 {
-    /// <summary>Where the time went; null if it was quick and went well.</summary>
+    /// <summary>The request's timings; null if it succeeded quickly and tracing is off.</summary>
     public RequestTimes? Times { get; init; }
 
-    /// <summary>If done: what it was given, its level or a stronger one.</summary>
+    /// <summary>The consistency level of a successful read, which is the requested one or stronger.</summary>
     public ServedLevel Served { get; init; }
 }
 
-/// <summary>A command that was under way when its shard's replica left the node that had taken it.</summary>
+/// <summary>A command that was in flight when its shard's replica left the node that had accepted it.</summary>
 /// <param name="Shard">The shard.</param>
-/// <param name="Identity">Under which it may be sent to other members.</param>
-/// <param name="WasSent">It may be in the log already.</param>
-/// <param name="Command">Unchanged until its outcome is known.</param>
+/// <param name="Identity">The identity by which other members deduplicate the command.</param>
+/// <param name="WasSent">True if the command may already be in the log.</param>
+/// <param name="Command">The command, which must not change until its outcome is known.</param>
 public sealed record OrphanedProposal(ShardId Shard, CommandIdentity Identity, bool WasSent, ReadOnlyMemory<byte> Command);
 
-/// <summary>What front doors call. Any thread. Nothing here throws for an outcome that a client may expect.</summary>
+/// <summary>
+/// The node's interface for doors. Any thread may call it. Outcomes that a client can expect are returned, not thrown.
+/// </summary>
 public interface INodeClient
 {
     /// <summary>The node's cluster.</summary>
     ClusterId Cluster { get; }
 
-    /// <summary>The node.</summary>
+    /// <summary>The node's id.</summary>
     NodeId Node { get; }
 
     /// <summary>The node's zone, such as <c>eu/rack-2</c>. It is empty if none is set.</summary>
@@ -64,15 +70,19 @@ public interface INodeClient
 
     /// <summary>Replicates and applies a command.</summary>
     /// <param name="shard">The shard.</param>
-    /// <param name="command">Not copied: unchanged until the task completes.</param>
-    /// <param name="cancellationToken">Stops waiting: the outcome is then Unknown. It cannot recall the command.</param>
+    /// <param name="command">The command. It is not copied, so it must not change until the task completes.</param>
+    /// <param name="cancellationToken">
+    /// Stops the wait with the outcome Unknown. The command may still be applied.
+    /// </param>
     ValueTask<ProposeResult> ProposeAsync(
         ShardId shard, ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default);
 
-    /// <summary>Replicates and applies a command whose buffers are used again.</summary>
+    /// <summary>Replicates and applies a command whose buffers the caller reuses.</summary>
     /// <param name="shard">The shard.</param>
-    /// <param name="buffers">With the command. The result refers to the reply in it.</param>
-    /// <param name="cancellationToken">As above.</param>
+    /// <param name="buffers">The buffers, which hold the command. The result refers to the reply in them.</param>
+    /// <param name="cancellationToken">
+    /// Stops the wait with the outcome Unknown. The command may still be applied.
+    /// </param>
     async ValueTask<ProposeResult> ProposeAsync(ShardId shard, ProposalBuffers buffers, CancellationToken cancellationToken = default)
     {
         ProposeResult result = await ProposeAsync(shard, buffers.Command.ToArray(), cancellationToken).ConfigureAwait(false);
@@ -81,51 +91,63 @@ public interface INodeClient
         return result;
     }
 
-    /// <summary>Goes on with a command that another member had taken.</summary>
-    /// <returns>As above; a refusal says nothing of what became of the command elsewhere.</returns>
+    /// <summary>Proposes a command that another member had accepted, under its original identity.</summary>
+    /// <returns>The result. A refusal does not tell whether the command was applied through another member.</returns>
     ValueTask<ProposeResult> ProposeAsync(OrphanedProposal command, CancellationToken cancellationToken = default) => new(new ProposeResult(RequestOutcome.NoShard, default));
 
-    /// <summary>Brings commands to other members whose replica leaves this node. Default: null, their outcome is unknown then.</summary>
+    /// <summary>
+    /// Forwards the commands in flight to other members when their replica leaves this node. If it is null, as by
+    /// default, their outcome is unknown.
+    /// </summary>
     Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? Elsewhere
     {
         set { }
     }
 
-    /// <summary>How doors ask other members about shards that this node does not show. Default: null, they cannot.</summary>
+    /// <summary>Lets doors query other members about shards that this node does not serve. Default: null.</summary>
     IShardCalls? ShardCalls
     {
         get => null;
         set { }
     }
 
-    /// <summary>Opens a view of the shard that is as fresh as the level demands, or fresher. Of <see cref="ReadLevel.Local"/> it is there at once.</summary>
+    /// <summary>
+    /// Opens a view of the shard at the given consistency level or a stronger one. A read at
+    /// <see cref="ReadLevel.Local"/> completes synchronously.
+    /// </summary>
     ValueTask<ReadResult> ReadAsync(ShardId shard, ReadLevel level, CancellationToken cancellationToken = default);
 
-    /// <summary>Asks to be told when views of the shard may show more than before.</summary>
-    /// <param name="shard">The shard; it need not be there yet.</param>
+    /// <summary>Registers a callback that runs when new views of the shard may show newer state.</summary>
+    /// <param name="shard">The shard, which need not exist yet.</param>
     /// <param name="published">
-    /// Called on the shard's loop, once for many changes or without any. It must only make a note, and not throw. Calls
-    /// for different shards may run at the same time.
+    /// Called on the shard's loop. One call may cover many changes, or none. It must only record the event, and must
+    /// not throw. Calls for different shards may run concurrently.
     /// </param>
-    /// <returns>Ends it. A call may still be under way.</returns>
+    /// <returns>The subscription. A call may still be running after its disposal.</returns>
     IDisposable Subscribe(ShardId shard, Action published);
 
-    /// <summary>The keyspaces beside the first shard, as far as this node has applied them; another object when they have changed.</summary>
+    /// <summary>
+    /// The keyspaces other than that of the first shard, as far as this node has applied them. Each change yields a new
+    /// object.
+    /// </summary>
     KeyspaceList Keyspaces { get; }
 
     /// <summary>The shard that keeps the records of members and keyspaces, as far as this node knows.</summary>
     ShardId ClusterShard => ShardId.First;
 
-    /// <summary>True from a server's start until it has served a linearizable read of that shard: there may be keyspaces of which it has yet to hear.</summary>
+    /// <summary>
+    /// True from a server's start until it has served a linearizable read of <see cref="ClusterShard"/>. Until then,
+    /// there may be keyspaces that it does not know yet.
+    /// </summary>
     bool IsCatchingUp => false;
 
-    /// <summary>What a server that has started still waits for before it is ready; null once it is.</summary>
+    /// <summary>The reason why a started server is not ready yet; null once it is ready.</summary>
     string? StartObjection => null;
 
     /// <summary>Why the member refuses to serve after its start, and what to do; null if it does not refuse.</summary>
     string? HoldReason => null;
 
-    /// <summary>What is wrong with this member and its keyspaces now.</summary>
+    /// <summary>The current health problems of this member and its keyspaces.</summary>
     IReadOnlyList<HealthProblem> Problems => [];
 
     /// <summary>True if the keyspace of a shard had reached its quota when it was last measured.</summary>
@@ -139,45 +161,60 @@ public interface INodeClient
     /// <summary>Runs the background tasks of the server and its doors.</summary>
     Supervisor Supervisor => Supervisor.None;
 
-    /// <summary>True while a server that has added itself to the cluster is a learner on the way to its vote.</summary>
+    /// <summary>
+    /// True while a server that has added itself to the cluster is a learner that awaits its promotion.
+    /// </summary>
     bool IsJoining => false;
 
     /// <inheritdoc cref="NodeCore.GivenUpMembers"/>
     ImmutableSortedSet<NodeId> GivenUpMembers => [];
 
-    /// <summary>The peers to which a link stands now.</summary>
+    /// <summary>Returns the peers that are connected now.</summary>
     HashSet<NodeId> ConnectedPeers() => [];
 
-    /// <summary>What all members can do, as far as this node knows; see <see cref="FeatureLevel"/>.</summary>
+    /// <summary>The <see cref="FeatureLevel"/> that all members support, as far as this node knows.</summary>
     int Level => FeatureLevel.Newest;
 
     /// <summary>Raises <see cref="Level"/> to that of another member. A node that has stopped cancels this.</summary>
     Task RaiseLevelAsync(int level) => Task.CompletedTask;
 
-    /// <summary>What each of the others can do. Asked until all can do what this build can; empty before any was.</summary>
+    /// <summary>
+    /// The feature level of each other member. It is polled until all members support this build's level, and is empty
+    /// before the first poll.
+    /// </summary>
     ImmutableArray<MemberLevel> MemberLevels => [];
 
-    /// <summary>Starts to give back the disk space of what the shard's machine has forgotten, on this node. Returns at once.</summary>
+    /// <summary>
+    /// Starts to reclaim this node's disk space for data that the shard has deleted. Returns at once.
+    /// </summary>
     void Reclaim(ShardId shard);
 
-    /// <summary>Tells the node of damage that a reader of one of its views has met: it sets the replica aside, and its peers fill it anew. Returns at once.</summary>
+    /// <summary>
+    /// Reports corruption that a reader of a view has found. The node quarantines the replica, and its peers rebuild
+    /// it. Returns at once.
+    /// </summary>
     /// <param name="shard">The shard.</param>
-    /// <param name="damage">What the view has thrown.</param>
+    /// <param name="damage">The exception that the view threw.</param>
     void Damaged(ShardId shard, CorruptFileException damage);
 
-    /// <summary>Whether this node has a state of the shard to show: not without a replica of it, nor while that is being filled.</summary>
+    /// <summary>
+    /// True if this node can serve the shard's state: it has a replica, and that replica is not waiting for its data.
+    /// </summary>
     bool Shows(ShardId shard) => StatusOf(shard) is not null;
 
     /// <inheritdoc cref="NodeCore.AccessOf"/>
     AccessMark? AccessOf(ShardId shard) => null;
 
-    /// <summary>The members that hold the shard, those first that are to keep it, as far as this node knows; it may be among them.</summary>
+    /// <summary>
+    /// The members that hold the shard, as far as this node knows, starting with those that will keep it. This node may
+    /// be among them.
+    /// </summary>
     IReadOnlyList<NodeId> HoldersOf(ShardId shard) => [];
 
-    /// <summary>Whether this node is to hold the shard, as far as it knows; it may not be among the holders yet.</summary>
+    /// <summary>True if the shard is assigned to this node, as far as it knows. It may not be a holder yet.</summary>
     bool IsToHold(ShardId shard) => false;
 
-    /// <summary>How many members are to hold the shard, as far as this node knows; 0: all.</summary>
+    /// <summary>The shard's replication factor, as far as this node knows; 0 means all members.</summary>
     int CopiesOf(ShardId shard) => 0;
 
     /// <summary>The placement map as this node has applied it; null if there is none yet.</summary>
@@ -199,10 +236,16 @@ public interface INodeClient
     /// <summary>True if tools that cannot encrypt may download snapshots of such data.</summary>
     bool AllowsUnencryptedSnapshots => false;
 
-    /// <summary>Where copies are, and what is done about it; null as long as the cluster has no map of it, or this node knows none.</summary>
+    /// <summary>
+    /// Reports where the replicas are, and the changes in progress. Returns null while this node knows no placement
+    /// map.
+    /// </summary>
     ValueTask<PlacementReport?> PlacementsAsync() => default;
 
-    /// <summary>Asks that a copy moves. If that is done, <see cref="PlacementsAsync"/> shows whether it has begun.</summary>
+    /// <summary>
+    /// Requests the move of a replica. After the outcome Done, <see cref="PlacementsAsync"/> shows whether the move has
+    /// begun.
+    /// </summary>
     ValueTask<RequestOutcome> MoveAsync(PlacementChange.Move move) => new(RequestOutcome.NoShard);
 
     /// <summary>See <see cref="NodeCore.StandbyLag"/>.</summary>
@@ -223,21 +266,24 @@ public interface INodeClient
     /// </summary>
     ValueTask<RequestOutcome> ReplaceSiteAsync(ShardId site) => new(RequestOutcome.NoShard);
 
-    /// <summary>How other members are asked for what this one does not show. Null: they cannot be.</summary>
+    /// <summary>The connections for forwarding requests to other members. Null if there are none.</summary>
     ICallConnections? Calls => null;
 
     /// <summary>The connections that carry the files of volumes between members. Null if there are none.</summary>
     ICallConnections? BulkCalls => null;
 
-    /// <summary>Whether a member is this node, or has a connection to it that has not gone silent.</summary>
+    /// <summary>True if the member is this node, or has a live connection to it.</summary>
     bool IsConnectedTo(NodeId member) => true;
 
-    /// <summary>State of the shard, at most ten ticks old; null if this node has no such shard.</summary>
+    /// <summary>The shard's status, at most ten ticks old; null if this node has no replica of it.</summary>
     ShardStatus? StatusOf(ShardId shard);
 
-    /// <summary>Hands leadership of a shard to another member, and waits until that leads or has not taken over in time.</summary>
+    /// <summary>
+    /// Transfers the leadership of a shard to another member (Raft thesis, section 3.10), and waits until that member
+    /// leads or the transfer times out.
+    /// </summary>
     /// <param name="shard">The shard.</param>
     /// <param name="to">A voting member.</param>
-    /// <returns>True if it leads now; false if not, or if this node does not lead.</returns>
+    /// <returns>True if that member now leads; false if it does not, or if this node was not the leader.</returns>
     ValueTask<bool> HandOverAsync(ShardId shard, NodeId to);
 }

@@ -3,28 +3,32 @@ using Quorate.Replication;
 
 namespace Quorate.Node;
 
-/// <summary>What a door asks the same door of other members about a shard that this node does not show.</summary>
+/// <summary>
+/// A request from a door to the same door on another member, about a shard that this node does not serve.
+/// </summary>
 /// <param name="Door">The door's name.</param>
 /// <param name="Shard">The shard.</param>
-/// <param name="Body">In the door's own form. Unchanged until it is answered.</param>
-/// <param name="ChangesNothing">It may be asked again, though nobody knows whether it was heard.</param>
+/// <param name="Body">The request in the door's own format. It must not change until it is answered.</param>
+/// <param name="ChangesNothing">
+/// True if the request may be repeated, even if an earlier attempt may have arrived.
+/// </param>
 public sealed record ShardRequest(string Door, ShardId Shard, ReadOnlyMemory<byte> Body, bool ChangesNothing)
 {
-    /// <summary>The shard of a question about the member itself. Older releases decline such a question.</summary>
+    /// <summary>The shard of a request about the member itself. Older releases decline such a request.</summary>
     public static ShardId NoShard => default;
 
-    /// <summary>Takes the reply piece by piece, as it comes. Default: null, the answer has all of it.</summary>
+    /// <summary>Receives the reply in pieces, as it arrives. If it is null, the result has the whole reply.</summary>
     public Func<ReadOnlyMemory<byte>, ValueTask>? Take { get; init; }
 
     /// <inheritdoc cref="ProposalBuffers.AdmitsReply"/>
     public Func<int, bool>? AdmitsReply { get; init; }
 }
 
-/// <summary>How doors ask other members about shards. Any thread.</summary>
+/// <summary>Sends doors' requests about shards to other members. Thread-safe.</summary>
 public interface IShardCalls
 {
-    /// <summary>Finds a member that shows the shard, and has it answer.</summary>
-    /// <returns>As of a command; null: this node shows the shard by now, and nothing has happened.</returns>
+    /// <summary>Finds a member that serves the shard, and sends the request to it.</summary>
+    /// <returns>The result, as for a proposal; null if this node now serves the shard and nothing was done.</returns>
     ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default);
 
     /// <summary>Asks one particular member, once.</summary>

@@ -16,19 +16,19 @@ internal enum IdleStep
 /// <summary>Decides when an idle server returns memory. A collection stops all threads, so it must be rare.</summary>
 internal sealed class IdleSchedule
 {
-    private const long MinGrowthBytes = 16L * 1024 * 1024; // Of the resident memory, since the last collection.
-    private const long MinFlushedBytes = 4L * 1024 * 1024; // Of memtables. Their log entries are freed with them.
-    private const long ManyGroups = 100; // Have released their memory since the last collection.
+    private const long MinGrowthBytes = 16L * 1024 * 1024; // Growth of the resident memory since the last collection.
+    private const long MinFlushedBytes = 4L * 1024 * 1024; // Flushed memtables. Their log entries are freed with them.
+    private const long ManyGroups = 100; // Groups that have released their memory since the last collection.
 
-    // CPU time in a second: ticks, heartbeats, and a request now and then.
+    // The CPU time per second of an idle server: ticks, heartbeats, and an occasional request.
     private static readonly TimeSpan MaxWork = TimeSpan.FromMilliseconds(100);
 
     private readonly Func<long> _residentBytes;
     private long _held; // Resident bytes after the last collection.
     private TimeSpan _worked;
     private long _quietSeconds;
-    private long _rested; // Groups, as of the last second.
-    private long _restedBefore; // And as of the last collection.
+    private long _rested; // How often groups have released their memory, as of the last second.
+    private long _restedBefore; // The same, as of the last collection.
     private long _unflushed;
     private long _peakUnflushed; // Since the last collection.
     private long _secondsWithoutWrites;

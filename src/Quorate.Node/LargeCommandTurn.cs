@@ -1,11 +1,11 @@
 namespace Quorate.Node;
 
 /// <summary>
-/// A claim to run a command that holds much memory. A small heap has room for only one such command, be it a write on
-/// a loop or a read in a door, so they take turns in order of arrival. One caller at a time.
+/// A claim to run a command that needs much memory. A small heap has room for only one such command, whether it is a
+/// write on a loop or a read in a door, so they take turns in order of arrival. An instance is not thread-safe.
 /// </summary>
 /// <remarks>The holder must not wait for a write, because that write may need the turn.</remarks>
-/// <param name="gate">Admits one holder; null admits all.</param>
+/// <param name="gate">Admits one holder at a time. If it is null, there is no limit.</param>
 internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
 {
     private const long SmallHeapBytes = 1024 * 1024 * 1024;
@@ -22,7 +22,10 @@ internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
     {
     }
 
-    /// <summary>Only one of the claims that share a line queues at a time, so they cannot crowd others out.</summary>
+    /// <summary>
+    /// A semaphore that several claims share. Only one of them queues for the turn at a time, so they cannot crowd out
+    /// others.
+    /// </summary>
     public SemaphoreSlim? Line { get; init; }
 
     /// <summary>Creates a <see cref="Line"/>.</summary>

@@ -21,8 +21,8 @@ public class MemberClock : TimeProvider
     public TimeProvider Upkeep { get; }
 
     /// <summary>
-    /// The clock that measures how long the other end of a connection has been silent. It is another one only in a test
-    /// whose clients stay connected while the member skips time.
+    /// The clock that measures how long the other end of a connection has been silent. It differs from this clock only
+    /// in a test whose clients stay connected while the member skips time.
     /// </summary>
     public MemberClock Connections { get; internal init; }
 

@@ -10,17 +10,25 @@ namespace Quorate.Node;
 // How the node's threads start and end: by a graceful stop, as in a crash, or after a fatal error.
 public sealed partial class NodeRuntime
 {
-    /// <summary>Starts a node: locks and opens its data directory, replays, listens, and begins to take part.</summary>
-    /// <param name="options">What it needs.</param>
-    /// <param name="log">Takes its lines.</param>
-    /// <param name="surroundings">For tests; null: the real machine.</param>
-    /// <param name="held">The directory's lock if the caller has taken it, which becomes the node's; null: it is taken here.</param>
-    /// <exception cref="ArgumentException">The options have problems; the message lists them.</exception>
-    /// <exception cref="DataDirectoryInUseException">Another process has the directory.</exception>
-    /// <exception cref="WrongDataDirectoryException">The directory is another node's. Nothing was changed.</exception>
-    /// <exception cref="CorruptFileException">Something durable is damaged. Nothing was dropped.</exception>
-    /// <exception cref="DiskException">The disk refused.</exception>
-    /// <exception cref="IOException">The peer port cannot be listened on.</exception>
+    /// <summary>
+    /// Starts a node. It locks and opens the data directory, replays the log, listens for peers, and starts its
+    /// threads.
+    /// </summary>
+    /// <param name="options">The node's settings.</param>
+    /// <param name="log">Receives the node's log messages.</param>
+    /// <param name="surroundings">Replacements for tests; null for the real machine.</param>
+    /// <param name="held">
+    /// The directory's lock, if the caller has already taken it. The node then owns it. If it is null, the node takes
+    /// the lock.
+    /// </param>
+    /// <exception cref="ArgumentException">The options are invalid. The message lists the problems.</exception>
+    /// <exception cref="DataDirectoryInUseException">Another process uses the directory.</exception>
+    /// <exception cref="WrongDataDirectoryException">
+    /// The directory belongs to another node. Nothing was changed.
+    /// </exception>
+    /// <exception cref="CorruptFileException">A file is damaged. No data was discarded.</exception>
+    /// <exception cref="DiskException">A disk operation failed.</exception>
+    /// <exception cref="IOException">The node cannot listen on the peer port.</exception>
     public static NodeRuntime Start(
         NodeRuntimeOptions options, INodeLog log, NodeSurroundings? surroundings = null, DataDirectoryLock? held = null)
     {
@@ -32,11 +40,16 @@ public sealed partial class NodeRuntime
         return node;
     }
 
-    /// <summary>Stops gracefully: hands leaderships over, makes durable what was taken, closes. Bounded by the stop timeout.</summary>
-    /// <remarks>Safe to call more than once. After <see cref="Fatal"/> it only lets go of threads, sockets and the lock.</remarks>
+    /// <summary>
+    /// Stops gracefully within the stop timeout. The node transfers its leaderships, makes its pending log writes
+    /// durable, and closes its files.
+    /// </summary>
+    /// <remarks>
+    /// It may be called repeatedly. After <see cref="Fatal"/>, it only releases threads, sockets and the lock.
+    /// </remarks>
     public Task StopAsync() => Stop(isGraceful: true);
 
-    /// <summary>Stops as a crash would: nothing is handed over, finished or flushed. For tests and embedding.</summary>
+    /// <summary>Stops as in a crash, without transferring leaderships or flushing. For tests and embedding.</summary>
     public Task AbandonAsync() => Stop(isGraceful: false);
 
     /// <inheritdoc/>
@@ -64,7 +77,7 @@ public sealed partial class NodeRuntime
         _directoryChecks = Supervisor.Every("directory-watch", TimeSpan.FromSeconds(1), _directory.Look);
     }
 
-    // Final. Any thread. Once the loops halt, nothing is acknowledged and nothing is sent.
+    // Halts the node permanently, from any thread. Once the loops halt, nothing is acknowledged or sent.
     private void Fail(Exception cause)
     {
         Supervisor.Dispose();
@@ -93,7 +106,7 @@ public sealed partial class NodeRuntime
         }
     }
 
-    // Joins threads, so it must not run on the caller's, which may be a continuation of one of ours.
+    // Stopping joins the node's threads, so it must not run on the caller's thread, which may be one of them.
     private static Task OnThreadOfItsOwn(Action action)
     {
         try
@@ -102,7 +115,8 @@ public sealed partial class NodeRuntime
         }
         catch (TaskSchedulerException)
         {
-            return Task.Run(action); // The system allows no more threads. The pool has some, unless all of them wait for the disk.
+            // The system allows no more threads. The pool has some, unless all of them wait for the disk.
+            return Task.Run(action);
         }
     }
 
@@ -118,17 +132,17 @@ public sealed partial class NodeRuntime
         if (isGraceful) { _loops.System.Post(() => _loops.System.StopBy(until)); }
         else { Abandon(); }
 
-        // A loop that hangs is given two seconds more than the time it was told.
+        // The loops get two seconds beyond their deadline before they count as hung.
         bool loopEnded = _loops.Join(Left(until) + TimeSpan.FromSeconds(2));
         bool wasGraceful = loopEnded && !_loops.HasFailed;
         if (wasGraceful) { _network.Close(TimeSpan.FromSeconds(1)); }
         else { _network.Dispose(); }
 
         bool isQuiet = _jobs.Stop(Left(until) + TimeSpan.FromSeconds(1)) & _sync.Stop(Left(until) + TimeSpan.FromSeconds(1)) & loopEnded;
-        wasGraceful &= isQuiet && !_loops.HasFailed; // The last sync of all may have failed after the loop had ended.
+        wasGraceful &= isQuiet && !_loops.HasFailed; // The final fsync may have failed after the loops ended.
         if (wasGraceful)
         {
-            // Only now: closing the log marks everything in it as synced, which after a failure would be a lie.
+            // Closing the log marks all of its records as synced, so it must not be closed after a failure.
             _core.Dispose();
             _wal.Dispose();
         }
@@ -143,7 +157,7 @@ public sealed partial class NodeRuntime
             isQuiet ? LogSeverity.Info : LogSeverity.Warning, "node-stopped", new("node", Node.ToString()),
             new("graceful", wasGraceful ? "yes" : "no"));
 
-        // While a thread of ours may still write there, the directory is not free for another node.
+        // The lock is kept while any thread of this node may still write to the directory.
         if (isQuiet) { _lock.Dispose(); }
     }
 

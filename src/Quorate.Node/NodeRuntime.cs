@@ -13,13 +13,13 @@ using Quorate.Storage.Wal;
 
 namespace Quorate.Node;
 
-/// <summary>What a node takes from its machine. The defaults are the real things; tests replace them.</summary>
+/// <summary>The node's dependencies on its machine. The defaults are the real ones, and tests replace them.</summary>
 public sealed record NodeSurroundings
 {
-    /// <summary>Makes the file system of a data directory. Default: <see cref="RealFileSystem"/>.</summary>
+    /// <summary>Creates the file system of a data directory. Default: <see cref="RealFileSystem"/>.</summary>
     public Func<string, IFileSystem>? Files { get; init; }
 
-    /// <summary>Tells the room on the disk. Default: <see cref="RealFileSystem.Space"/>.</summary>
+    /// <summary>Measures the disk's free space. Default: <see cref="RealFileSystem.Space"/>.</summary>
     public Func<DiskSpace>? Space { get; init; }
 
     /// <summary>The wall clock, which is one vote of the <see cref="AgreedClock"/>.</summary>
@@ -33,8 +33,8 @@ public sealed record NodeSurroundings
 }
 
 /// <summary>
-/// A running node: threads, links and files around <see cref="NodeCore"/>. It moves bytes and time; what they mean is
-/// decided in NodeCore. Stop the doors before the node: views must not be read after it.
+/// A running node: the threads, links and files around <see cref="NodeCore"/>. It supplies bytes and time, and NodeCore
+/// makes all protocol decisions. Stop the doors first, because views must not be read after the node has stopped.
 /// </summary>
 public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReaderThread, IAsyncDisposable
 {
@@ -79,7 +79,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             _network = new PeerNetwork(self, options.Peer, _loops, log, surroundings.Time);
             try
             {
-                // The session names this run in the deduplication of commands; the incarnation is as unique, but may be seen by anyone.
+                // The session identifies this run when commands are deduplicated. The incarnation is just as unique,
+                // but the handshake reveals it, so the session is a separate random number.
                 _core = NodeCore.Open(
                     Unlock(surroundings.Files?.Invoke(disk.Root) ?? disk),
                     WithSpace(options.Node) with { Together = DoTogether, Wal = FitLog(options.Node.Wal, disk) },
@@ -128,7 +129,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         return keys.Unlock(files);
     }
 
-    // A busy log keeps about ten segments, which must not fill a small disk. An operator's own size stays.
+    // A busy log keeps about ten segments, which must not fill a small disk. A size that the operator has set is kept.
     private static WalOptions FitLog(WalOptions log, RealFileSystem disk)
     {
         const long MiB = 1024 * 1024;
@@ -159,7 +160,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         return !_isStopping && !_loops.HasFailed;
     }
 
-    // Asked once the node runs, so there is a watch.
+    // NodeCore calls these functions only once the node runs, when _space is set.
     private NodeConfig WithSpace(NodeConfig node) => node with
     {
         DefersQuarantine = !Platform.RenamesOpenDirectories,
@@ -170,7 +171,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             : node.Placement,
     };
 
-    // Of a node that opens thousands of groups half the time is waiting for the disk.
+    // Runs the actions in parallel. A node that opens thousands of shards spends half of that time waiting for the
+    // disk.
     private static void DoTogether(IReadOnlyList<Action> works)
     {
         try
@@ -200,7 +202,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     {
         get
         {
-            // The member's own clock is finer, so it serves while it shows the agreed time.
+            // The member's own clock has a finer resolution, so it is used while it is within 2 ms of the agreed time.
             DateTimeOffset own = _surroundings.Clock.GetUtcNow();
             return _core.Clock.At(Libc.MillisecondsSinceStart()) is { } agreed
                 && Math.Abs(own.ToUnixTimeMilliseconds() - agreed) > 2
@@ -230,22 +232,25 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <inheritdoc/>
     public void AddHealthCheck(Func<IEnumerable<HealthProblem>> check) => _health.DoorChecks.Enqueue(check);
 
-    /// <summary>Where it listens for peers.</summary>
+    /// <summary>The address on which the node listens for peers.</summary>
     public IPEndPoint PeerEndPoint => _network.Local;
 
-    /// <summary>Completes if the node stops by itself: a failed write or sync, damage, a bug. The process must exit then.</summary>
+    /// <summary>
+    /// Completes if the node stops itself because of a failed write or fsync, corruption, or a bug. The process must
+    /// then exit.
+    /// </summary>
     public Task<FatalError> Fatal => _fatal.Task;
 
     /// <summary>Completes if a peer ignores this node because it knows the node by another data directory.</summary>
     public Task Disowned => _loops.Disowned;
 
-    /// <summary>Completes if a recovery has given this member up. The process must exit then.</summary>
+    /// <summary>Completes if a recovery has declared this member lost. The process must then exit.</summary>
     public Task GivenUp => _loops.GivenUp;
 
     /// <inheritdoc cref="NodeCore.GivenUpMembers"/>
     public ImmutableSortedSet<NodeId> GivenUpMembers => _core.GivenUpMembers;
 
-    /// <summary>True if this member has given the other one up in a recovery. Any thread.</summary>
+    /// <summary>True if this member has declared the other one lost in a recovery. Any thread.</summary>
     public bool HasGivenUp(NodeId member) => _core.GivenUpMembers.Contains(member);
 
     /// <summary>See <see cref="NodeCore.Survey"/>. A connected peer counts as heard, even if it is silent.</summary>
@@ -396,7 +401,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         }
         catch (OperationCanceledException)
         {
-            return null; // The node stops.
+            return null; // The node is stopping.
         }
     }
 
@@ -438,7 +443,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             return RequestOutcome.Stopping;
         }
 
-        return await done.Task.ConfigureAwait(false); // NodeCore completes it, at its end at the latest.
+        return await done.Task.ConfigureAwait(false); // NodeCore completes it, at the latest when it is closed.
     }
 
     /// <inheritdoc/>
@@ -481,17 +486,19 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public HashSet<NodeId> ConnectedPeers() =>
         [.. _network.Links.Values.Where(static link => link.Counts.IsConnected).Select(static link => link.Peer)];
 
-    /// <summary>State of all shards, at most ten ticks old.</summary>
+    /// <summary>The statuses of all shards on this node, at most ten ticks old.</summary>
     public IReadOnlyCollection<ShardStatus> Statuses => [.. _loops.Statuses.Select(static pair => pair.Value)];
 
-    /// <summary>What only some want to know of shards; null for one that is not here.</summary>
-    /// <param name="shards">Which.</param>
-    /// <param name="entries">How many of the last entries of each.</param>
+    /// <summary>Returns the details of shards, with null for each one that has no replica here.</summary>
+    /// <param name="shards">The shards.</param>
+    /// <param name="entries">How many of each shard's latest entries to include.</param>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
     public Task<ImmutableArray<ShardDetail?>> DetailsAsync(ImmutableArray<ShardId> shards, int entries) =>
         CallAsync(core => ImmutableArray.CreateRange(shards, shard => core.DetailOf(shard, entries)));
 
-    /// <summary>Whether each request is told where its time went, and not the slow and failed alone: for those who trace. Default: false.</summary>
+    /// <summary>
+    /// True if every request gets its timings, as tracing needs. By default, only slow and failed requests do.
+    /// </summary>
     public bool TimesAll
     {
         get => _loops.System.Guard.Times.TellsAll;
@@ -501,8 +508,10 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         }
     }
 
-    /// <summary>When entries of logs passed the stages on this node.</summary>
-    /// <param name="entries">Which; of a busy group the last half second is known, from the first question on.</param>
+    /// <summary>Returns when log entries reached each stage on this node.</summary>
+    /// <param name="entries">
+    /// The entries. From the first call on, a busy shard remembers about the last half second.
+    /// </param>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
     public async Task<ImmutableArray<EntryMoments>> MomentsAsync(
         ImmutableArray<(ShardId Shard, LogIndex Entry)> entries)
@@ -516,7 +525,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         }
     }
 
-    /// <summary>Adds a peer, or changes where it is looked for; a connection that stands is kept.</summary>
+    /// <summary>Adds a peer, or changes its address. An established connection is kept.</summary>
     public void SetPeer(PeerAddress address) => _network.SetPeer(address);
 
     /// <inheritdoc/>
@@ -525,7 +534,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <inheritdoc/>
     public ImmutableArray<MemberLevel> MemberLevels { get; set; } = [];
 
-    /// <summary>All members can do what this level says: see <see cref="NodeCore.Level"/>.</summary>
+    /// <summary>Raises the feature level that all members support; see <see cref="NodeCore.Level"/>.</summary>
     public void SetLevel(int level) => Post(core => core.Level = Math.Max(core.Level, level));
 
     /// <inheritdoc/>
@@ -541,7 +550,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         return Post(core => core.HandOver(request)) ? new(request.Task) : new(false);
     }
 
-    /// <summary>True if this node was a member of the shard's group and was removed from it: it will never take part again. Any thread.</summary>
+    /// <summary>
+    /// True if this node was removed from the shard's Raft group, and will never take part in it again. Any thread.
+    /// </summary>
     public bool IsRemovedFrom(ShardId shard) => _core.IsRemovedFrom(shard);
 
     /// <summary>True while files of replicas that have left this node are yet to be deleted. Any thread.</summary>
@@ -551,19 +562,19 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
     public Task<(LogIndex Applied, ulong Hash)> HashAsync(ShardId shard) => CallAsync(core => core.HashOf(shard));
 
-    /// <summary>Times that a sleeping group has given back its memory.</summary>
+    /// <summary>How often a sleeping group has released its memory.</summary>
     internal long Rested => _core.Rested;
 
     /// <inheritdoc cref="NodeCore.UnflushedBytes"/>
     internal long UnflushedBytes => _core.UnflushedBytes;
 
-    /// <summary>Makes the block cache leave so many bytes of its budget unused.</summary>
+    /// <summary>Makes the block cache leave this many bytes of its budget unused.</summary>
     internal void YieldCache(long bytes) => _core.Cache.Yield(bytes);
 
-    /// <summary>Nothing is asked of the node: it lets go of what it keeps for the next request.</summary>
+    /// <summary>Makes an idle node release the buffers that it keeps for the next request.</summary>
     internal void Rest() => Post(static core => core.Rest());
 
-    /// <summary>What the node can be measured by.</summary>
+    /// <summary>Returns a snapshot of the node's metrics.</summary>
     public NodeCounters Counters()
     {
         (int syncBatches, long syncBytes) = _sync.Waiting;
@@ -589,7 +600,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         };
     }
 
-    // On a nearly full disk, writes wait for the space that merges return.
+    // On a nearly full disk, writes wait for the space that compactions free.
     private int PressureOfMerges() => _space.IsNearlyFull ? PaceTuner.UrgentPressure : _loops.MostPressure;
 
     private ValueTask<ProposeResult> Propose(
@@ -602,8 +613,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         request.Begin(shard, command, buffers, cancellationToken);
         request.Identity = identity;
 
-        // A shard without a loop is refused here. In an inbox, the command could be overtaken by the next one of its
-        // order, which goes to the loop that the shard gets meanwhile.
+        // A command for a shard without a loop is refused here. If it waited in the system loop's inbox, the shard
+        // could get a loop meanwhile, and the next command of the same order could overtake it there.
         bool helps = false;
         RequestOutcome? refusal = owner is null ? (_isStopping ? RequestOutcome.Stopping : RequestOutcome.NoShard)
             : ProposalBurst.TryHold(loop, request) ? null
@@ -621,7 +632,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         _loops.Persisted(batches);
     }
 
-    // Without a view: this node has no such shard, or none that is fresh enough, as far as it can tell by itself.
+    // Reads from the local replica, without a loop. The result has no view if this node lacks the replica, or cannot
+    // tell by itself that the replica is fresh enough.
     private ReadResult ReadNear(ShardId shard, in ReadLevel level)
     {
         while (!_isStopping && !_loops.HasFailed)
@@ -634,7 +646,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             }
             catch (ObjectDisposedException)
             {
-                // A snapshot has just replaced the state, or the node stops: look again.
+                // A snapshot has just replaced the state, or the node is stopping. Try again.
                 Thread.Yield();
             }
         }
@@ -644,7 +656,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
 
     private void Renew(ShardId shard) => Post(core => core.Renew(shard));
 
-    // Runs an action on the system loop. Returns false if that has ended.
+    // Runs an action on the system loop. Returns false if that loop has ended.
     private bool Post(Action<NodeCore> action) =>
         _loops.System.Inbox.Post(new(InboxKind.Action, new Action(() => action(_core))));
 

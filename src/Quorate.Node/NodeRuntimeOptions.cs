@@ -6,10 +6,10 @@ using Quorate.Replication;
 
 namespace Quorate.Node;
 
-/// <summary>What a running node needs beside what it is. Read once, when it starts.</summary>
+/// <summary>The settings of a running node. They are read once, when it starts.</summary>
 public sealed record NodeRuntimeOptions
 {
-    /// <summary>Where the node keeps its data; created if it does not exist. One node per directory.</summary>
+    /// <summary>The node's data directory, which is created if it does not exist. Only one node may use it.</summary>
     public required string DataDirectory { get; init; }
 
     /// <summary>The master keys of the data directory. Default: null, it is not encrypted.</summary>
@@ -18,13 +18,13 @@ public sealed record NodeRuntimeOptions
     /// <inheritdoc cref="INodeClient.AllowsUnencryptedSnapshots"/>
     public bool AllowsUnencryptedSnapshots { get; init; }
 
-    /// <summary>What the node is.</summary>
+    /// <summary>The node's identity and the settings of its core.</summary>
     public required NodeConfig Node { get; init; }
 
-    /// <summary>Listening, timers and limits of the links to other nodes.</summary>
+    /// <summary>The listeners, timeouts and limits of the links to other nodes.</summary>
     public required PeerOptions Peer { get; init; }
 
-    /// <summary>Where the other nodes listen. The node itself may be among them and is passed over.</summary>
+    /// <summary>The addresses of the other nodes. An entry for this node is ignored.</summary>
     public ImmutableArray<PeerAddress> Peers { get; init; } = [];
 
     /// <summary>
@@ -34,36 +34,42 @@ public sealed record NodeRuntimeOptions
     public int JobThreads { get; init; } = ServerThreads.Jobs;
 
     /// <summary>
-    /// How long a sync of the log may take, on average, before merges of files give way to requests. Default: 10 ms, above what disks
-    /// that are fit for it take. 0: merges are never held up.
+    /// The mean latency of the log's fsyncs above which compactions are throttled. Default: 10 ms, which is more than a
+    /// suitable disk needs. With 0, compactions are never throttled.
     /// </summary>
     public TimeSpan SyncTarget { get; init; } = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Most requests that wait for a loop; beyond it they are refused as TooBusy. Default: 100,000.</summary>
+    /// <summary>
+    /// The maximum number of requests that wait for one loop. Further ones are refused as TooBusy. Default: 100,000.
+    /// </summary>
     public int MaxInboxRequests { get; init; } = 100_000;
 
-    /// <summary>Most bytes of requests that wait for the loop; beyond it they are refused as TooBusy. Default: 64 MiB.</summary>
+    /// <summary>
+    /// The maximum bytes of requests that wait for one loop. Further ones are refused as TooBusy. Default: 64 MiB.
+    /// </summary>
     public long MaxInboxBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>The maximum size of one command. Default: 32 MiB. Doors have lower limits of their own.</summary>
     public int MaxCommandBytes { get; init; } = 32 * 1024 * 1024;
 
     /// <summary>
-    /// Commands are refused while less than this is free on the disk; on small disks, a tenth of the disk. Default: 256 MiB,
-    /// room for some log segments and a flush. 0: never refuse.
+    /// Commands are refused while the disk has less free space than this or a tenth of its size, whichever is less.
+    /// Default: 256 MiB, which is room for some log segments and a flush. With 0, they are never refused.
     /// </summary>
     public long ReserveBytes { get; init; } = 256L * 1024 * 1024;
 
     /// <summary>
-    /// For benchmarks: each loop sleeps so many times as long as its turns have computed. A small machine then shows
-    /// how the loops scale. Default: 0.
+    /// For benchmarks: each loop sleeps for this multiple of its turns' CPU time. A small machine then shows how the
+    /// loops scale. Default: 0.
     /// </summary>
     internal int LoopSlowdown { get; init; }
 
-    /// <summary>Longest graceful stop: handing leaderships over, finishing jobs, closing. Default: 10 s.</summary>
+    /// <summary>
+    /// The time limit for a graceful stop: transferring leaderships, finishing jobs and closing files. Default: 10 s.
+    /// </summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Says what is wrong with these options, in the operator's words. Empty if nothing is.</summary>
+    /// <summary>Returns a message for the operator about each invalid option.</summary>
     public IEnumerable<string> Problems()
     {
         if (string.IsNullOrWhiteSpace(DataDirectory)) { yield return "dataDirectory is empty; it must name a directory."; }

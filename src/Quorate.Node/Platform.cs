@@ -32,7 +32,9 @@ internal static class Platform
     /// <summary>The system's name, as Go spells it.</summary>
     public static string Name => IsWindows ? "windows" : OperatingSystem.IsMacOS() ? "darwin" : "linux";
 
-    /// <summary>The numbers of the C library. On Windows they are Linux's, which no error of Windows equals.</summary>
+    /// <summary>
+    /// The constants of the C library. On Windows they are those of Linux, which equal no Windows error.
+    /// </summary>
     public static UnixNumbers Numbers => OperatingSystem.IsMacOS() ? UnixNumbers.MacOS : UnixNumbers.Linux;
 
     /// <summary>True if the calls that only Linux has are in use.</summary>
@@ -117,7 +119,7 @@ internal static class Platform
         }
     }
 
-    // A class of its own, so that the members that do not read it are constants to the compiler.
+    // This is a separate class, so that the compiler can treat the members that do not read it as constants.
     private static class Mode
     {
         public static readonly bool IsPortable = Environment.GetEnvironmentVariable(PortableVariable) == "1";

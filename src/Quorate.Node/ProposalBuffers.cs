@@ -3,18 +3,18 @@ using Quorate.Core;
 namespace Quorate.Node;
 
 /// <summary>
-/// The bytes of a command and of its reply, for whoever proposes again and again. From the call to the end of its task they are the node's, then the
-/// owner's again, whatever became of the command.
+/// Reusable buffers for a command and its reply. They belong to the node from the proposal until its task completes,
+/// and then to the caller again, whatever the outcome.
 /// </summary>
 public sealed class ProposalBuffers
 {
-    /// <summary>The command, written before the call; as it was after it.</summary>
+    /// <summary>The command. The caller writes it before the proposal, and it has the same bytes afterwards.</summary>
     public ByteWriter Command { get; private set; } = new(capacity: 32);
 
     /// <summary>The machine's reply, if the outcome is Done.</summary>
     public ByteWriter Reply { get; } = new(capacity: 32);
 
-    /// <summary>The commands among which this one keeps its place; null if it has no order.</summary>
+    /// <summary>The sequence of commands to which this one belongs; null if it is unordered.</summary>
     public ProposalOrder? Order { get; set; }
 
     /// <summary>
@@ -23,7 +23,7 @@ public sealed class ProposalBuffers
     /// </summary>
     public Func<int, bool>? AdmitsReply { get; init; }
 
-    // The node may go on reading the command: it keeps that buffer for good, and the owner has another one.
+    // The node may still read the command, so it keeps that buffer and gives the caller a copy.
     internal void LeaveCommand()
     {
         ByteWriter left = Command;

@@ -6,7 +6,7 @@ namespace Quorate.Node;
 public sealed class ProposalOrder : CommandOrder
 {
     /// <summary>
-    /// Ends when the last command that went to another member has its outcome: true if it was applied. Loop only.
+    /// Completes when the last forwarded command has its outcome, with true if it was applied. Loop only.
     /// </summary>
     internal Task<bool>? LastRouted { get; set; }
 }

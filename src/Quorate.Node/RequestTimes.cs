@@ -4,36 +4,41 @@ using Quorate.Core;
 namespace Quorate.Node;
 
 /// <summary>
-/// When a request passed the stages on its way through this node: by <see cref="Stopwatch.GetTimestamp"/>, each not before the one before it. Made only of requests that were slow or
-/// did not succeed, unless somebody traces. The entry names the same request on all members.
+/// When a request reached each stage on this node, as non-decreasing values of <see cref="Stopwatch.GetTimestamp"/>.
+/// Only slow and failed requests get one, unless tracing is on. The entry's index identifies the request on all
+/// members.
 /// </summary>
-/// <param name="Entry">The entry of the shard's log that had the command; zero if it was in none, or nobody knows.</param>
-/// <param name="Asked">A door has brought it.</param>
-/// <param name="Taken">The node's loop has taken it.</param>
-/// <param name="Logged">Its entry was in this node's log: on a follower when the leader has sent it.</param>
-/// <param name="Synced">This node's disk had it.</param>
-/// <param name="Agreed">This node knew that a majority had it. Of a read: that the leader still led.</param>
-/// <param name="Done">It was applied and answered.</param>
+/// <param name="Entry">The log entry that held the command; zero if there is none or it is unknown.</param>
+/// <param name="Asked">When a door submitted the request.</param>
+/// <param name="Taken">When the loop took it from the inbox.</param>
+/// <param name="Logged">
+/// When this node appended its entry. A follower does so when it receives the entry from the leader.
+/// </param>
+/// <param name="Synced">When the entry was durable on this node's disk.</param>
+/// <param name="Agreed">
+/// When this node learned that the entry was committed or, for a read, that the leader still led.
+/// </param>
+/// <param name="Done">When the request was applied and completed.</param>
 public sealed record RequestTimes(LogIndex Entry, long Asked, long Taken, long Logged, long Synced, long Agreed, long Done)
 {
-    /// <summary>A request that takes so long is a slow one: ten times what clients of a good disk see at worst.</summary>
+    /// <summary>The latency from which a request counts as slow: ten times the worst case on a good disk.</summary>
     public static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The same for stamps.</summary>
+    /// <summary><see cref="Slow"/> in <see cref="Stopwatch"/> ticks.</summary>
     internal static readonly long SlowStamps = (long)(Slow.TotalSeconds * Stopwatch.Frequency);
 
-    /// <summary>It waited for its turn.</summary>
+    /// <summary>The time in the loop's inbox.</summary>
     public TimeSpan Queue => Stopwatch.GetElapsedTime(Asked, Taken);
 
-    /// <summary>It was on its way into a log: to the leader, or waiting for one.</summary>
+    /// <summary>The time until the entry was appended, including forwarding to the leader or waiting for one.</summary>
     public TimeSpan Log => Stopwatch.GetElapsedTime(Taken, Logged);
 
-    /// <summary>This node's disk wrote it.</summary>
+    /// <summary>The time for this node's write and fsync.</summary>
     public TimeSpan Sync => Stopwatch.GetElapsedTime(Logged, Synced);
 
-    /// <summary>The others had yet to confirm it.</summary>
+    /// <summary>The further time until a quorum had acknowledged the entry.</summary>
     public TimeSpan Majority => Stopwatch.GetElapsedTime(Synced, Agreed);
 
-    /// <summary>It was applied.</summary>
+    /// <summary>The time from the commit until the request was applied.</summary>
     public TimeSpan Apply => Stopwatch.GetElapsedTime(Agreed, Done);
 }

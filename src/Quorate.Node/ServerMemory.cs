@@ -2,14 +2,15 @@ using Quorate.Storage.Engine;
 
 namespace Quorate.Node;
 
-/// <summary>How much of a container's memory managed objects may have. Set once for the process.</summary>
+/// <summary>Limits the managed heap to a share of the container's memory. It is set once for the process.</summary>
 /// <remarks>
-/// By itself the runtime takes three quarters of it, and lets garbage grow to that. Blocks of tables and memtables lie beside its heap, and the system ends a process that has
-/// more than its container: so the heap gets what they leave, and garbage is collected before that.
+/// By default, the runtime allows the heap three quarters of that memory, and lets garbage grow to that size. Table
+/// blocks and memtables lie outside the heap, and the kernel kills a process that exceeds its container's limit. The
+/// heap therefore gets only what they leave, which makes the runtime collect garbage earlier.
 /// </remarks>
 internal static class ServerMemory
 {
-    private const long Others = 56L * 1024 * 1024; // Code, stacks, buffers, and what an allocator keeps for later.
+    private const long Others = 56L * 1024 * 1024; // Code, stacks, buffers, and the allocator's free lists.
 
     private static long _trimAbove = long.MaxValue;
 
@@ -19,20 +20,20 @@ internal static class ServerMemory
     /// <summary>True if the process uses more than three quarters of its container's memory.</summary>
     public static bool IsShort => _trimAbove != long.MaxValue && Environment.WorkingSet > _trimAbove;
 
-    /// <summary>Bytes for the frames of one peer that wait for a loop.</summary>
+    /// <summary>The maximum bytes of one peer's frames that wait for a loop.</summary>
     public static int ForFramesOfPeer => (int)Math.Clamp(Available / 32, 64 * 1024 * 1024, 256 * 1024 * 1024);
 
     /// <summary>Bytes for all memtables: an eighth of the memory, and at least what one busy shard needs.</summary>
     public static long ForMemTables(EngineOptions engine) =>
         Math.Max(Available / 8, (engine.MaxWaitingMemTables + 1L) * engine.MemTableBytes);
 
-    /// <summary>Sets the limit, if there is a container that needs one.</summary>
-    /// <param name="beside">Bytes that may lie beside the heap, at most.</param>
+    /// <summary>Sets the heap limit, if the process runs in a container that needs one.</summary>
+    /// <param name="beside">The maximum bytes that are allocated outside the heap.</param>
     public static void Prepare(long beside)
     {
         HeapReserve.Enable();
         GCMemoryInfo memory = GC.GetGCMemoryInfo();
-        long whole = memory.HighMemoryLoadThresholdBytes / 9 * 10; // The threshold is nine tenths of what there is.
+        long whole = memory.HighMemoryLoadThresholdBytes / 9 * 10; // The threshold is nine tenths of the total memory.
         if (HeapBytes(whole, memory.TotalAvailableMemoryBytes, beside) is not { } heap) { return; }
         _trimAbove = whole / 4 * 3;
         if (Platform.UsesLinuxCalls) { Files.Libc.KeepHeapSmall(); }
@@ -43,14 +44,14 @@ internal static class ServerMemory
         }
         catch (InvalidOperationException)
         {
-            // The heap has more already.
+            // The heap is already larger than the new limit.
         }
     }
 
-    /// <summary>What the heap may have; null: what the runtime has chosen, or was told.</summary>
-    /// <param name="whole">Memory of the container or the machine.</param>
-    /// <param name="allowed">What the heap may have by now; without a container, all.</param>
-    /// <param name="beside">Bytes that may lie beside it.</param>
+    /// <summary>Returns the heap limit; null to keep the one that the runtime chose or was configured with.</summary>
+    /// <param name="whole">The memory of the container or the machine.</param>
+    /// <param name="allowed">The current heap limit. Outside a container, it is all of the memory.</param>
+    /// <param name="beside">The maximum bytes that are allocated outside the heap.</param>
     public static long? HeapBytes(long whole, long allowed, long beside)
     {
         long left = Math.Max(whole / 2, whole - beside - Others);

@@ -2,13 +2,19 @@ using Quorate.Node.Logging;
 
 namespace Quorate.Node;
 
-/// <summary>How many threads a server may have: as many as are of use, or as the system allows. Set once for the process, as the thread pool's bounds are.</summary>
+/// <summary>
+/// The thread limits of a server: as many threads as are useful, or as the system allows. They are set once for the
+/// process, like the limits of the thread pool.
+/// </summary>
 internal static class ServerThreads
 {
-    /// <summary>Threads for each of <see cref="Cores"/> that may wait for the disk at the same time, both at the sockets and in the pool; with more, reads were no faster.</summary>
+    /// <summary>
+    /// The threads for each of <see cref="Cores"/> that may wait for the disk at once, both for sockets and in the
+    /// pool. More threads did not make reads faster.
+    /// </summary>
     public const int PerCore = 8;
 
-    private const int Least = 8; // Besides those below.
+    private const int Least = 8; // For the sockets and the pool together, in addition to Others.
     private const int MinJobs = 2;
     private const int MaxJobs = 8;
 
@@ -16,14 +22,16 @@ internal static class ServerThreads
     private const long MemoryPerJob = 128 * 1024 * 1024;
 
     /// <summary>
-    /// Processors that get threads of their own. What all threads bring goes through one loop, and 128 reads at once keep any disk busy: a host with more cores than this has no use for more.
+    /// The number of processors for which threads are started. 16 are about what nine loops can use, and their 128
+    /// concurrent reads keep any disk busy.
     /// </summary>
     public static int Cores { get; } = Math.Min(Environment.ProcessorCount, 16);
 
     /// <summary>Threads for flushes and compactions, without the one that is reserved for the system shards.</summary>
     public static int Jobs { get; } = JobsFor(Cores, ServerMemory.Available);
 
-    // Loop, log, jobs, links to four members; the runtime's timers, sockets and signals; and passwords that are compared.
+    // The loops, the log, the jobs and the links to four members; the runtime's timers, sockets and signals; and
+    // password verification.
     private static int Others => 24 + Cores + (Jobs - MinJobs) + LoopsFor(Cores) - 1;
 
     /// <summary>The maximum number of threads in one group that serves sockets.</summary>
@@ -32,12 +40,15 @@ internal static class ServerThreads
     /// <summary>True if the system allows a second such group, so that <c>default</c> can have its own.</summary>
     public static bool AllowsTwoSocketGroups { get; private set; } = true;
 
-    // More than are of use, so that a disk that hangs does not soon have all of them.
+    // This is more than is normally useful, so that a hanging disk does not soon block the whole pool.
     private static int MostInPool => Math.Max(64, 2 * PerCore * Cores);
 
-    /// <summary>Sees how many threads the system allows, and sets the bounds of sockets and thread pool: the runtime ends the process if the pool cannot have a thread that it wants.</summary>
-    /// <param name="log">Is told if there are fewer than are of use.</param>
-    /// <exception cref="IOException">There are not enough to serve at all.</exception>
+    /// <summary>
+    /// Tests how many threads the system allows, and sets the limits for the sockets and the thread pool. The runtime
+    /// ends the process if the pool fails to start a thread.
+    /// </summary>
+    /// <param name="log">Gets a warning if the system allows fewer threads than the server could use.</param>
+    /// <exception cref="IOException">The system allows too few threads to run a server.</exception>
     public static void Prepare(INodeLog log)
     {
         int wanted = Others + (2 * MostAtSockets) + MostInPool;
@@ -51,17 +62,20 @@ internal static class ServerThreads
                 new LogField("reason", $"requests may queue when many clients read from disk; {HowToAllowMore}"));
         }
 
-        // Requests read on the pool's threads. With one for each core, as by default, hardly any other is served while one waits for the disk.
+        // Requests read from the disk on pool threads. With the default of one thread per core, a few such reads would
+        // block all other requests.
         ThreadPool.GetMinThreads(out _, out int leastOthers);
         ThreadPool.GetMaxThreads(out _, out int mostOthers);
         ThreadPool.SetMinThreads(Math.Min(PerCore * Cores, inPool), leastOthers);
         ThreadPool.SetMaxThreads(inPool, mostOthers);
     }
 
-    /// <summary>Starts threads, all at once, and ends them again: the only question to which every limit there is gives its answer.</summary>
-    /// <param name="most">How many at most.</param>
-    /// <param name="start">Starts one, or throws what <see cref="Thread.Start()"/> does.</param>
-    /// <returns>How many could be started.</returns>
+    /// <summary>
+    /// Starts threads that all run at once, and then ends them. Only such a trial covers every kind of limit.
+    /// </summary>
+    /// <param name="most">The maximum number of threads to start.</param>
+    /// <param name="start">Starts a thread, or throws as <see cref="Thread.Start()"/> does.</param>
+    /// <returns>The number of threads that started.</returns>
     public static int CountAllowed(int most, Action<Thread> start)
     {
         using var end = new ManualResetEventSlim();
@@ -92,8 +106,8 @@ internal static class ServerThreads
     public static int JobsFor(int processors, long memoryBytes) =>
         (int)Math.Clamp(Math.Min(processors / 2, memoryBytes / MemoryPerJob), MinJobs, MaxJobs);
 
-    /// <summary>Divides what is allowed.</summary>
-    /// <exception cref="IOException">It is not enough.</exception>
+    /// <summary>Divides the allowed threads between the sockets and the thread pool.</summary>
+    /// <exception cref="IOException">Too few threads are allowed.</exception>
     public static (int AtSockets, int InPool) Share(int allowed)
     {
         int left = allowed - Others;

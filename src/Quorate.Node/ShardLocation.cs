@@ -3,7 +3,10 @@ using Quorate.Replication;
 
 namespace Quorate.Node;
 
-/// <summary>Tells a member that need not have a shard from one that has yet to get it.</summary>
+/// <summary>
+/// Queries about where shards are placed. They distinguish a member that is not meant to hold a shard from one that is
+/// still waiting for its replica.
+/// </summary>
 public static class ShardLocation
 {
     /// <summary>The shards of all keyspaces and of the cluster's metadata, wherever their replicas are.</summary>
@@ -13,7 +16,10 @@ public static class ShardLocation
         return node.Keyspaces.Shards.Union([ShardId.First, node.ClusterShard]);
     }
 
-    /// <summary>The shard that a member must show to say that a keyspace of which it knows nothing does not exist. While it catches up, one that nobody has.</summary>
+    /// <summary>
+    /// The shard that a member must be able to read before it reports that an unknown keyspace does not exist. While
+    /// the member catches up, this is an id that no shard has.
+    /// </summary>
     public static ShardId ShardOfUnknown(this INodeClient node)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -64,14 +70,18 @@ public static class ShardLocation
             && !cluster.Members.Any(member => holders.Contains(member.Node));
     }
 
-    /// <summary>True if it seems elsewhere, and the map that this member has now does not place it here.</summary>
+    /// <summary>
+    /// True if <see cref="SeemsElsewhere"/> holds, and this member's current placement map does not assign the shard to
+    /// it.
+    /// </summary>
     public static bool BelongsElsewhere(this INodeClient node, ShardId shard) =>
         node.SeemsElsewhere(shard) && !node.IsToHold(shard);
 
     /// <summary>
-    /// True if this member is not to get it either, by a map that is as fresh as the level demands: one that catches up sees old maps first, a new member those in which it does not occur.
+    /// Checks <see cref="BelongsElsewhere"/> against a placement map at the given consistency level. A member that is
+    /// catching up sees old maps first, and a new member sees maps that do not list it.
     /// </summary>
-    /// <returns>Null if there is no such map to be had.</returns>
+    /// <returns>Null if the map cannot be read at that level.</returns>
     public static async ValueTask<bool?> IsElsewhereAsync(this INodeClient node, ShardId shard, ReadLevel level, CancellationToken stop)
     {
         if (!node.BelongsElsewhere(shard)) { return false; }

@@ -6,7 +6,7 @@ internal class SkippingClock : MemberClock
     private readonly Lock _gate = new();
     private readonly HashSet<SkippingTimer> _waiting = [];
 
-    /// <summary>The number of timers that wait for their time.</summary>
+    /// <summary>The number of timers that have not fired yet.</summary>
     public int WaitingTimers
     {
         get { lock (_gate) { return _waiting.Count; } }

@@ -3,7 +3,7 @@ using Quorate.Core;
 
 namespace Quorate.Node;
 
-/// <summary>A fiber on a thread of its own, which runs only while its owner waits.</summary>
+/// <summary>A fiber that has its own thread. It runs only while its owner waits for it.</summary>
 public sealed class ThreadFiber : IFiber
 {
     private const int StackBytes = 4 * 1024 * 1024; // Scripts nest deeply.

@@ -15,17 +15,17 @@ public sealed class DataKeys
     /// <summary>The length of a data key.</summary>
     internal const int KeyBytes = 32;
 
-    /// <summary>The length of what names a file key: the number of its data key, and a salt.</summary>
+    /// <summary>The length of a file key's reference: the number of its data key, and a salt.</summary>
     internal const int ReferenceBytes = sizeof(uint) + 32;
 
-    private readonly FileKey?[] _shared = new FileKey?[byte.MaxValue + 1]; // By the last byte of their salts.
+    private readonly FileKey?[] _shared = new FileKey?[byte.MaxValue + 1]; // Indexed by the last byte of the salt.
 
     internal DataKeys(ImmutableArray<byte[]> all, RandomBytes random) => (All, Random) = (all, random);
 
     /// <summary>The master key that a rotation has just replaced; null if there was no rotation.</summary>
     public ulong? ReplacedMaster { get; internal init; }
 
-    /// <summary>True if the master key lies in the directory, which then counts as not encrypted.</summary>
+    /// <summary>True if the master key is stored in the directory, which then counts as not encrypted.</summary>
     public bool IsThrowaway { get; internal init; }
 
     /// <summary>The keys by their numbers. The last one encrypts.</summary>
@@ -54,8 +54,8 @@ public sealed class DataKeys
     }
 
     /// <summary>
-    /// Is like <see cref="Find"/>, but remembers recent keys, because a download opens its chunk again for each window.
-    /// All callers must give the same role, and need not dispose of the key.
+    /// Like <see cref="Find"/>, but caches recent keys, because a download reopens its chunk for each window. All
+    /// callers must pass the same role, and need not dispose of the key.
     /// </summary>
     internal FileKey? FindShared(ReadOnlySpan<byte> reference, string role)
     {

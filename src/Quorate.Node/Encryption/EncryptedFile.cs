@@ -14,7 +14,9 @@ namespace Quorate.Node.Encryption;
 /// <param name="file">The stored file.</param>
 /// <param name="keys">The directory's keys.</param>
 /// <param name="mode">How the file was opened.</param>
-/// <param name="hasLargePages">Is used for a new file. An existing file's header overrides it at the first read.</param>
+/// <param name="hasLargePages">
+/// The page size of a new file. An existing file's header overrides it at the first read.
+/// </param>
 internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bool hasLargePages) : IFile
 {
     private const int HeaderBytes = 4096;
@@ -138,7 +140,7 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
         BinaryPrimitives.WriteUInt32LittleEndian(page[ChecksumOffset..], Crc32C.Compute(page[..ChecksumOffset]));
     }
 
-    // Returns false at a page with a wrong tag. The count is that of the bytes before it, or before the file's end.
+    // Returns false at a page with a wrong tag. `count` is the number of bytes read before that page or the file's end.
     private bool TryReadPages(FileKey key, long offset, Span<byte> buffer, out int count)
     {
         long page = offset / DataBytes;

@@ -21,7 +21,9 @@ public static class KeysFile
     private const string Role = "quorate data keys";
 
     /// <summary>Reads the data keys, and changes nothing. Returns null if the directory is not encrypted.</summary>
-    /// <exception cref="WrongDataDirectoryException">The master key or the file does not fit.</exception>
+    /// <exception cref="WrongDataDirectoryException">
+    /// The master key is wrong or missing, or the file does not belong to this data.
+    /// </exception>
     /// <exception cref="CorruptFileException">The file is damaged or missing.</exception>
     public static DataKeys? Read(IFileSystem directory, MasterKeys? masters) =>
         NodeCore.IsEncrypted(directory)
@@ -67,9 +69,13 @@ public static class KeysFile
     /// <param name="directory">The data directory.</param>
     /// <param name="masters">Null if the directory is not to be encrypted. The result is then null too.</param>
     /// <param name="random">The source of keys, salts and nonces. Only the simulator replaces it.</param>
-    /// <exception cref="WrongDataDirectoryException">The keys do not fit. Nothing was changed.</exception>
+    /// <exception cref="WrongDataDirectoryException">
+    /// The keys do not match the directory. Nothing was changed.
+    /// </exception>
     /// <exception cref="CorruptFileException">The file is damaged or missing. Nothing was changed.</exception>
-    /// <exception cref="DiskException">The disk refused. The file is then the old one or the new one.</exception>
+    /// <exception cref="DiskException">
+    /// A disk operation failed. The file is then the old one or the new one.
+    /// </exception>
     public static DataKeys? Open(IFileSystem directory, MasterKeys? masters, RandomBytes? random = null)
     {
         DataKeys? found = Check(directory, masters);

@@ -5,15 +5,17 @@ using Quorate.Replication;
 namespace Quorate.Node.Encryption;
 
 /// <summary>
-/// The file "newest-key", with the id of the newest data key that may have encrypted anything. It reveals an outdated
-/// or foreign file "keys", with which intact data would look damaged.
+/// The file "newest-key", with the id of the newest data key that may have encrypted anything. It detects an outdated
+/// or foreign file "keys", which would make intact data look damaged.
 /// </summary>
 internal static class NewestKeyFile
 {
     public const string Name = "newest-key";
 
-    /// <summary>Checks that these keys include the newest one. A missing or damaged file objects to nothing.</summary>
-    /// <exception cref="WrongDataDirectoryException">They do not.</exception>
+    /// <summary>
+    /// Checks that these keys include the newest one. The check passes if the file is missing or damaged.
+    /// </summary>
+    /// <exception cref="WrongDataDirectoryException">The newest key is not among them.</exception>
     public static void Check(IFileSystem directory, ImmutableArray<byte[]> keys)
     {
         if (Read(directory) is not { } id || keys.Any(key => IdOf(key) == id)) { return; }

@@ -16,26 +16,33 @@ public sealed class DataDirectoryInUseException : IOException
     }
 }
 
-/// <summary>Holds a data directory for one node. The kernel drops the lock when the process ends, however it ends.</summary>
+/// <summary>
+/// Reserves a data directory for one node. The kernel releases the lock when the process ends, even in a crash.
+/// </summary>
 public sealed class DataDirectoryLock : IDisposable
 {
-    /// <summary>Name of the lock file. It stays after a stop: deleting it would let two processes lock two files of one name.</summary>
+    /// <summary>
+    /// The name of the lock file. It is never deleted, because two processes could then lock two different files with
+    /// this name.
+    /// </summary>
     public const string FileName = "LOCK";
 
     private readonly SafeFileHandle _file;
 
     private DataDirectoryLock(SafeFileHandle file) => _file = file;
 
-    /// <summary>Takes the lock at once or not at all.</summary>
-    /// <param name="root">The data directory; must exist.</param>
-    /// <exception cref="DataDirectoryInUseException">Somebody has it; the message names the process.</exception>
+    /// <summary>Takes the lock, without waiting for it.</summary>
+    /// <param name="root">The data directory, which must exist.</param>
+    /// <exception cref="DataDirectoryInUseException">
+    /// The lock is held. The message names the process that holds it.
+    /// </exception>
     /// <exception cref="DiskException">The lock file cannot be opened or locked.</exception>
     public static DataDirectoryLock Take(string root)
     {
         string path = Path.Combine(root, FileName);
         if (Platform.IsWindows) { return new DataDirectoryLock(OpenAlone(root, path)); }
 
-        // Not by the class library: it takes a lock of its own on each file it opens, which would get in our way here.
+        // The class library is avoided here, because it takes its own lock on each file that it opens.
         SafeFileHandle file = Libc.OpenOrCreate(path);
         if (file.IsInvalid)
         {
@@ -98,10 +105,11 @@ public sealed class DataDirectoryLock : IDisposable
         }
     }
 
-    /// <summary>Lets the directory go.</summary>
+    /// <summary>Releases the lock.</summary>
     public void Dispose() => _file.Dispose();
 
-    // Whoever opens a file of Windows says what others may do with it meanwhile: nobody else can open this one for writing until it is closed, however this process ends.
+    // On Windows, the sharing mode is the lock. No other process can open this file for writing until it is closed,
+    // which also happens in a crash.
     private static SafeFileHandle OpenAlone(string root, string path)
     {
         SafeFileHandle? file = null;
@@ -121,7 +129,7 @@ public sealed class DataDirectoryLock : IDisposable
         }
     }
 
-    // For people only: the lock is the kernel's, not this text.
+    // The process id is only for error messages. The kernel's lock does not depend on it.
     private static void WriteHolder(SafeFileHandle file)
     {
         try

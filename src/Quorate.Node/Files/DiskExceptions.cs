@@ -3,7 +3,7 @@ using Quorate.Core;
 
 namespace Quorate.Node.Files;
 
-// Turns errno or an error of Windows, and the class library's exceptions that carry one, into our one exception for a disk that refuses.
+// Converts an errno, a Windows error, or an exception of the class library that carries one, into a DiskException.
 internal static class DiskExceptions
 {
     public static DiskFault FaultOf(int errno) => errno switch
@@ -21,13 +21,15 @@ internal static class DiskExceptions
 
     public static DiskException FromErrno(int errno, string operation, string path) => Create(FaultOf(errno), errno, operation, path);
 
-    // EPERM: the file system has no hard links, or the kernel allows them to the file's owner only (fs.protected_hardlinks).
+    // EPERM: the file system has no hard links, or the kernel allows them to the file's owner only
+    // (fs.protected_hardlinks).
     public static DiskException FromLink(int errno, string path) => Create(
         errno == Platform.Numbers.NotSupported || errno is Libc.OtherDevice or Libc.NotPermitted or Libc.TooManyLinks
             or WindowsErrors.OtherDevice or WindowsErrors.InvalidFunction or WindowsErrors.TooManyLinks or WindowsErrors.NotSupported ? DiskFault.CannotLink : FaultOf(errno),
         errno, "link", path);
 
-    // The class library puts the raw errno into HResult, or Windows' error as WindowsErrors has it, except where it has an exception type of its own.
+    // The class library puts the raw errno or the Windows error (see WindowsErrors) into HResult, except for the errors
+    // that have their own exception type.
     public static DiskException FromException(Exception failure, string operation, string path)
     {
         DiskFault fault = failure switch
@@ -44,7 +46,8 @@ internal static class DiskExceptions
             ? $"{Marshal.GetPInvokeErrorMessage(WindowsErrors.NumberOf(errno)).TrimEnd('.')} (error {WindowsErrors.NumberOf(errno)})"
             : $"{Marshal.GetPInvokeErrorMessage(errno)} (errno {errno})");
 
-    // What the class library throws when a file operation fails; everything else is a bug and passes through.
+    // True for the exceptions that the class library throws when a file operation fails, unless they are already
+    // converted. Any other exception passes through.
     public static bool IsDiskError(Exception failure) =>
         failure is IOException or UnauthorizedAccessException && failure is not DiskException;
 }

@@ -3,8 +3,9 @@ using System.Diagnostics;
 namespace Quorate.Node.Files;
 
 /*
- * Whether small reads have to wait for the disk, or find the bytes in the system's memory: only if they wait does it pay to name them beforehand, and to gather them. A read that
- * was named does not wait any more, so twenty times a second one is left out, and tells how it would be.
+ * Estimates whether small reads wait for the disk or hit the page cache. Prefetching and batching reads pay off only if
+ * they wait. A prefetched read no longer waits, so twenty times a second one read is not prefetched, and serves as a
+ * probe.
  */
 internal sealed class DiskWaits
 {
@@ -12,24 +13,26 @@ internal sealed class DiskWaits
     private const int Often = Whole / 4;
     private const int Seldom = Whole / 8;
     private const int Smoothing = 64;
-    private const int LeftOutSmoothing = 8; // There are few of them: half a second must be enough to notice.
+    // Probes are rare, and half a second of them must be enough to detect a change.
+    private const int LeftOutSmoothing = 8;
 
     private static readonly long BetweenLeftOut = Stopwatch.Frequency / 20;
 
-    // A read from memory takes some 3 us; one that the disk serves 40 on a virtual machine, and 10 on the fastest, where it matters little.
+    // A read counts as a wait above 20 us. A read from the page cache takes about 3 us. One from the disk takes 40 us
+    // on a virtual machine, and 10 us on the fastest disks, where waiting matters little.
     private static readonly long Wait = Stopwatch.Frequency / 50_000;
 
-    // Threads may overwrite what another counted: all of it is an estimate.
+    // These fields are estimates, so threads may overwrite each other's updates.
     private volatile bool _areFrequent;
-    private int _share; // Of the last reads that count.
+    private int _share; // The moving average of the sampled reads that waited, out of Whole.
     private long _nextLeftOut;
     private long _leftOut = -1;
 
     public bool AreFrequent => _areFrequent;
 
-    /// <summary>A read is to be named. False: not this one.</summary>
-    /// <param name="offset">Where in its file, which is as good as a name.</param>
-    /// <param name="now">By <see cref="Stopwatch"/>.</param>
+    /// <summary>Returns true if a read may be prefetched, and false if it is to serve as a probe.</summary>
+    /// <param name="offset">The read's offset in its file, which identifies it well enough.</param>
+    /// <param name="now">A <see cref="Stopwatch"/> timestamp.</param>
     public bool MayName(long offset, long now)
     {
         if (now < _nextLeftOut) { return true; }
@@ -38,7 +41,7 @@ internal sealed class DiskWaits
         return false;
     }
 
-    /// <summary>A read took so long, by <see cref="Stopwatch"/>.</summary>
+    /// <summary>Records the duration of a read, in <see cref="Stopwatch"/> ticks.</summary>
     public void Note(long offset, long elapsed)
     {
         bool wereNamed = _areFrequent;

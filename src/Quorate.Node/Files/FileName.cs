@@ -38,7 +38,7 @@ internal sealed partial class FileName
     /// <summary>True if the file, or a directory above it, was deleted, moved or replaced.</summary>
     public bool IsLost => _id is not null && IdOf(_path) is { } id ? id != _id && id != IdOf(_file) : IsMissing(_path);
 
-    /// <summary>True if the path certainly leads to no file. Other errors are no evidence.</summary>
+    /// <summary>True if the path certainly leads to no file. Any other error returns false.</summary>
     public static bool IsMissing(string path)
     {
         if (!Platform.IsWindows)

@@ -4,19 +4,21 @@ using Quorate.Core;
 namespace Quorate.Node.Files;
 
 /*
- * A node may have more files than a process may have open: each of thousands of groups has some. So of those that are only read, at most so many are open at a time. One that nobody has read for a while is
- * closed, and opened again by whoever reads it next. Its name must lead to it then; so before a name goes, the file is opened for good.
+ * A cache of the descriptors of read-only files, like RocksDB's table cache. A node with thousands of shards may have
+ * more files than a process can keep open. A file that has not been read for a while is therefore closed, and its next
+ * reader reopens it by its path. Before a file is deleted or renamed, it is pinned open.
  */
 internal sealed class FileRoom(long most, Func<string, SafeFileHandle> open)
 {
     private readonly Lock _gate = new();
-    private readonly LinkedList<ReadFile> _open = []; // The first was looked at longest ago.
+    // The open files that may be closed. The first is the next candidate.
+    private readonly LinkedList<ReadFile> _open = [];
     private readonly SortedSet<(string Path, long Number, ReadFile? File)> _files = new(Comparer<(string Path, long Number, ReadFile? File)>.Create(
         static (a, b) => string.CompareOrdinal(a.Path, b.Path) is var order and not 0 ? order : a.Number.CompareTo(b.Number)));
 
     private long _lastNumber;
 
-    // A file was opened to be read.
+    // Registers a file that was just opened for reading.
     public void Add(ReadFile file)
     {
         lock (_gate)
@@ -27,18 +29,19 @@ internal sealed class FileRoom(long most, Func<string, SafeFileHandle> open)
         }
     }
 
-    // Somebody wants to read the file, and it is closed, or was when he looked.
+    // Returns a handle for a reader that found the file closed, and reopens the file if it still is.
     public SafeFileHandle Open(ReadFile file)
     {
         lock (_gate)
         {
             SafeFileHandle handle = OpenAgain(file);
-            if (file.Place.List is null && _files.Contains((file.Path, file.Number, file))) { Enter(file); } // Else its name went while he waited: it stays open.
+            // A file that was pinned while the reader waited for the lock stays out of the list, and so stays open.
+            if (file.Place.List is null && _files.Contains((file.Path, file.Number, file))) { Enter(file); }
             return handle;
         }
     }
 
-    // Its owner has done with it.
+    // Forgets a file that its owner is disposing of.
     public void Remove(ReadFile file)
     {
         lock (_gate)
@@ -48,24 +51,27 @@ internal sealed class FileRoom(long most, Func<string, SafeFileHandle> open)
         }
     }
 
-    // The name of a file, or of a directory with all that is in it, is about to go or to become another file's.
+    // Pins the file at a path, or all files below a directory, so that they stay open until they are disposed of. This
+    // must precede any deletion or rename that affects the path.
     public void Keep(string path)
     {
         lock (_gate)
         {
-            // All that begins with the path and a slash comes before the path with the character behind the slash.
+            // The range ends at the path plus the character that follows '/', so it includes all paths below a
+            // directory. It also includes siblings such as "name.tmp", which are pinned needlessly but harmlessly.
             foreach ((string Path, long Number, ReadFile? File) entry in _files.GetViewBetween((path, 0, null), (path + (char)('/' + 1), 0, null)).ToArray())
             {
                 ReadFile file = entry.File!;
                 try { OpenAgain(file); }
-                catch (Exception refusal) when (refusal is DiskException or CorruptFileException) { continue; } // Whoever reads it is told.
+                // The file's next reader gets the error.
+                catch (Exception refusal) when (refusal is DiskException or CorruptFileException) { continue; }
                 _files.Remove(entry);
                 if (file.Place.List is not null) { _open.Remove(file.Place); }
             }
         }
     }
 
-    // The system opens no more. False: there is nothing here that could be closed.
+    // Closes one file, because the process is out of descriptors. Returns false if none can be closed.
     public bool TryMake()
     {
         lock (_gate) { return TryCloseOne(); }
@@ -85,7 +91,7 @@ internal sealed class FileRoom(long most, Func<string, SafeFileHandle> open)
         catch (DiskException refusal) when (refusal.Fault == DiskFault.NotFound) { throw new CorruptFileException(file.Path, 0, "the file is missing"); }
     }
 
-    // Who was read since it was last looked at goes to the end once, and who is being read as often as it takes.
+    // Second-chance eviction: a file that was read since the last attempt, or is being read, moves to the list's end.
     private bool TryCloseOne()
     {
         for (int tries = 2 * _open.Count; tries > 0; tries--)

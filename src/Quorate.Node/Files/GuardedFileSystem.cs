@@ -3,12 +3,12 @@ using Quorate.Core;
 namespace Quorate.Node.Files;
 
 /// <summary>
-/// The data directory for the files of volumes. They bypass the log and its admission, so their writes are refused
-/// here before they take the reserve that the log needs.
+/// The data directory as volumes see it. Their files bypass the log and its admission control, so this class refuses
+/// their writes before they use up the reserve that the log needs.
 /// </summary>
 /// <param name="files">The data directory.</param>
-/// <param name="admits">True if there is room for a write of so many bytes.</param>
-/// <param name="admitsFile">True if there is an inode for one more file.</param>
+/// <param name="admits">Returns true if there is room for a write of the given size.</param>
+/// <param name="admitsFile">Returns true if there is an inode for one more file.</param>
 internal sealed class GuardedFileSystem(IFileSystem files, Func<long, bool> admits, Func<bool>? admitsFile = null)
     : ForwardingFileSystem(files)
 {

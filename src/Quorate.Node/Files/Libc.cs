@@ -6,9 +6,9 @@ using Quorate.Core;
 
 namespace Quorate.Node.Files;
 
-// The calls that the class library lacks, or whose errors it swallows: on .NET 10.0.12 for Linux, FlushToDisk and Flush(true)
-// return normally when fsync fails, because the native shim compares before it assigns.
-// The error numbers here are the same on Linux and macOS. Platform.Numbers has those that differ.
+// The calls that the class library lacks, or whose errors it swallows: on .NET 10.0.12 for Linux, FlushToDisk and
+// Flush(true) return normally when fsync fails, because the native shim compares before it assigns. The error numbers
+// here are the same on Linux and macOS. Platform.Numbers has those that differ.
 internal static partial class Libc
 {
     public const int NotPermitted = 1;
@@ -102,7 +102,7 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial SafeFileHandle Open(string path, int flags);
 
-    // Not its alias for 64-bit offsets: musl does not give that to dlsym, and on 64-bit systems they are the same.
+    // This is not posix_fadvise64, which musl does not export to dlsym. On 64-bit systems the two are the same.
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     public static partial int Advise(SafeFileHandle file, long offset, long length, int advice);
 
@@ -117,7 +117,7 @@ internal static partial class Libc
 
     /// <summary>
     /// Makes glibc's malloc return large blocks to the system at once, and give new threads no arenas of their own. By
-    /// default each arena keeps the most memory that its threads have ever used.
+    /// default, each arena stays at its peak size.
     /// </summary>
     public static unsafe void KeepHeapSmall()
     {
@@ -129,22 +129,29 @@ internal static partial class Libc
         _ = set(ArenaMax, 1);
     }
 
-    /// <summary>Free memory of malloc goes back to the system, also from the middle of its heaps. Only glibc has the call, and needs it.</summary>
+    /// <summary>
+    /// Returns malloc's free memory to the system, also from the middle of its heaps. Only glibc has and needs this
+    /// call.
+    /// </summary>
     public static unsafe void TrimHeap()
     {
         if (NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "malloc_trim", out nint trim)) { _ = ((delegate* unmanaged<nuint, int>)trim)(0); }
     }
 
-    /// <summary>Milliseconds since the machine was started, also those in which it slept or this process stood still.</summary>
+    /// <summary>
+    /// The milliseconds since boot, including any time in which the machine or this process was suspended.
+    /// </summary>
     public static long MillisecondsSinceStart() => Platform.IsWindows
-        ? Stopwatch.GetTimestamp() / (Stopwatch.Frequency / 1000) // Its counter goes on while the machine sleeps.
+        // This counter keeps running while the machine sleeps.
+        ? Stopwatch.GetTimestamp() / (Stopwatch.Frequency / 1000)
         : ByKernel(Platform.Numbers.BootClock).Ticks / TimeSpan.TicksPerMillisecond;
 
-    /// <summary>This thread's CPU time. Windows counts it too coarsely, so elapsed time stands in.</summary>
+    /// <summary>This thread's CPU time. Windows counts it too coarsely, so elapsed time is used there.</summary>
     public static TimeSpan ThreadTime() =>
         Platform.IsWindows ? Stopwatch.GetElapsedTime(0) : ByKernel(Platform.Numbers.ThreadClock);
 
-    // Apart, since a call without a transition is bound as soon as the method around it is compiled.
+    // This is not inlined, because an import without a GC transition is bound as soon as its caller is compiled, which
+    // would fail on Windows.
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static unsafe TimeSpan ByKernel(int clock)
     {
@@ -153,7 +160,7 @@ internal static partial class Libc
         return new((time.Seconds * TimeSpan.TicksPerSecond) + (time.Nanoseconds / TimeSpan.NanosecondsPerTick));
     }
 
-    // It never blocks. The time since the start needs no system call, and takes about 20 ns.
+    // It never blocks. Reading the time since boot needs no system call, and takes about 20 ns.
     [LibraryImport("libc", EntryPoint = "clock_gettime")]
     [SuppressGCTransition]
     private static unsafe partial int GetTime(int clock, TimeSpec* time);
@@ -191,7 +198,7 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "statvfs", StringMarshalling = StringMarshalling.Utf8)]
     private static unsafe partial int StatFileSystem(string path, long* fields);
 
-    // Of 64-bit systems.
+    // The layout on 64-bit systems.
     private struct TimeSpec
     {
         public long Seconds;

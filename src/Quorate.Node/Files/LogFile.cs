@@ -2,7 +2,10 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Node.Files;
 
-/// <summary>A segment of the log. Its sync fails if its name is lost, so that nothing in it is acknowledged.</summary>
+/// <summary>
+/// A segment of the log. Its sync fails if the file was deleted, moved or replaced, so that no write to it is
+/// acknowledged.
+/// </summary>
 internal sealed class LogFile : RealFile
 {
     private readonly string _fullPath;

@@ -3,7 +3,7 @@ namespace Quorate.Node.Files;
 /// <summary>File descriptors of this process.</summary>
 public static class OpenFiles
 {
-    /// <summary>How many are open, and how many may be; -1 if the system does not tell.</summary>
+    /// <summary>Returns the number of open descriptors and their limit. Either is -1 if it is unknown.</summary>
     public static (long Open, long Most) Count()
     {
         if (Platform.IsWindows) { return (-1, -1); }
@@ -18,6 +18,6 @@ public static class OpenFiles
         }
     }
 
-    /// <summary>How many may be open; -1 if the system does not tell.</summary>
+    /// <summary>Returns the limit on open descriptors; -1 if it is unknown.</summary>
     public static long Most() => Platform.IsWindows ? -1 : Libc.OpenFilesLimit();
 }

@@ -2,11 +2,11 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Node.Files;
 
-// A file that is only read. While nobody does, its room may close it.
+// A read-only file. FileRoom may close its descriptor while no thread reads it.
 internal sealed class ReadFile : RealFile
 {
     private readonly FileRoom _room;
-    private SafeFileHandle? _handle; // Null: closed.
+    private SafeFileHandle? _handle; // Null while the descriptor is closed.
     private int _readers;
     private bool _wasRead = true;
 
@@ -17,10 +17,10 @@ internal sealed class ReadFile : RealFile
         Place = new(this);
     }
 
-    // Among the files of the room that are open.
+    // This file's node in FileRoom's list of files that may be closed.
     public LinkedListNode<ReadFile> Place { get; }
 
-    // Tells it from others of the same name.
+    // Distinguishes this file from others with the same path.
     public long Number { get; set; }
 
     public SafeFileHandle? Handle
@@ -29,7 +29,8 @@ internal sealed class ReadFile : RealFile
         set => Volatile.Write(ref _handle, value);
     }
 
-    // The room's. False: somebody reads it, or has since this was last asked.
+    // Closes the descriptor, under FileRoom's lock. Returns false if the file is being read, or was read since the last
+    // attempt.
     public bool TryClose()
     {
         if (_wasRead)
@@ -38,11 +39,11 @@ internal sealed class ReadFile : RealFile
             return false;
         }
 
-        // Readers count themselves before they look for the handle: so either they do not find it, or they are seen here.
+        // A reader increments _readers before it loads the handle. So either it finds no handle, or it is counted here.
         SafeFileHandle? handle = Interlocked.Exchange(ref _handle, null);
         if (Volatile.Read(ref _readers) > 0)
         {
-            Handle = handle; // Who did not find it waits for the room.
+            Handle = handle; // A reader that found no handle waits for FileRoom's lock, and then gets this one.
             return false;
         }
 

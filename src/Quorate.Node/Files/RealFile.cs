@@ -12,7 +12,7 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
 
     private const long PageBytes = 4096;
     private const int SmallBytes = 64 * 1024;
-    private const int ReadAheadBytes = 128 * 1024; // By default, Linux may read no more for one call.
+    private const int ReadAheadBytes = 128 * 1024; // By default, Linux may prefetch no more than this for one call.
 
     public string Path { get; } = path;
 
@@ -46,7 +46,8 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
                 total += count;
             }
 
-            if (buffer.Length <= SmallBytes && Loop.JobPace.Current is null) { waits.Note(offset, Stopwatch.GetTimestamp() - begin); } // Jobs read in order, which the system foresees.
+            // Compactions read sequentially, which the kernel prefetches, so their reads are not sampled.
+            if (buffer.Length <= SmallBytes && Loop.JobPace.Current is null) { waits.Note(offset, Stopwatch.GetTimestamp() - begin); }
             return total;
         }
         catch (Exception e) when (DiskExceptions.IsDiskError(e)) { throw DiskExceptions.FromException(e, "read", Path); }
@@ -65,7 +66,7 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
     {
         if (!Platform.HasFileAdvice) { return; }
 
-        // Only whole pages are dropped, and none that is not on the disk yet. It is advice: that it failed changes nothing for the reader.
+        // The kernel drops only whole, clean pages. This is advice, so a failure does not affect the reader.
         long from = offset & ~(PageBytes - 1);
         Advise(from, ((offset + length + PageBytes - 1) & ~(PageBytes - 1)) - from, Libc.DoNotNeed);
     }
@@ -80,7 +81,7 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
     {
         Loop.JobPace.Current?.Take(bytes.Length);
 
-        // Continues after a short write by itself, and its errors are seen (reliability notes, 0.3).
+        // RandomAccess.Write continues after a short write, and reports its errors.
         int? releases = reserve?.Releases;
         try { RandomAccess.Write(handle, bytes, offset); }
         catch (Exception e) when (DiskExceptions.IsDiskError(e))
@@ -92,7 +93,7 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
         }
 
         // A table that reached the disk in one burst would stall the log's fsyncs for tens of milliseconds. This call
-        // does not wait, so it takes no error away from Sync, and its own failure changes nothing.
+        // does not wait, so it consumes no error that Sync must report, and its own failure is harmless.
         long end = (offset + bytes.Length) / WritebackBytes * WritebackBytes;
         if (end > offset && StartsWriteback) { _ = Libc.SyncRange(handle, offset: 0, end, Libc.StartWriting); }
     }
@@ -140,7 +141,7 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
 
     public virtual void Dispose() => handle.Dispose();
 
-    // What a read goes to until it has ended.
+    // Returns the handle to read from, which stays open until EndRead.
     protected virtual SafeFileHandle BeginRead() => handle;
 
     protected virtual void EndRead()

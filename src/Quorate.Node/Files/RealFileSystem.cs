@@ -5,9 +5,11 @@ using Quorate.Replication;
 
 namespace Quorate.Node.Files;
 
-/// <summary>Room on the disk that holds the data directory.</summary>
-/// <param name="TotalBytes">Size of the file system, as df counts it: without what is kept for others.</param>
-/// <param name="FreeBytes">What this process may still use of it.</param>
+/// <summary>The capacity and free space of the disk that holds the data directory.</summary>
+/// <param name="TotalBytes">
+/// The size of the file system as df counts it, without the space that is reserved for other users.
+/// </param>
+/// <param name="FreeBytes">The bytes that this process may still use.</param>
 public readonly record struct DiskSpace(long TotalBytes, long FreeBytes)
 {
     /// <summary>The number of inodes; 0 if the file system has no such limit.</summary>
@@ -24,20 +26,22 @@ public readonly record struct DiskSpace(long TotalBytes, long FreeBytes)
         FreeBytes, (long)((double)TotalBytes * Math.Max(0, FreeInodes - ReservedInodes) / TotalInodes));
 }
 
-/// <summary>The files of one data directory on a real disk; any thread.</summary>
+/// <summary>The files of one data directory on a real disk. Thread-safe.</summary>
 /// <remarks>
-/// Paths are relative, with '/'; "" and "." are the data directory itself. A path that would leave it (absolute, "..") is refused
-/// before the disk is asked. Every error of the disk becomes a <see cref="DiskException"/>.
+/// Paths are relative and separated by '/'; "" and "." are the data directory itself. A path that would leave it (an
+/// absolute one, or one with "..") is rejected before any system call. Every disk error becomes a
+/// <see cref="DiskException"/>.
 /// </remarks>
 public sealed class RealFileSystem : IFileSystem
 {
-    private const int ReadPart = 4; // Of all files that the process may have open. Clients may have a half (DoorHost).
+    // Read-only files get a quarter of the process's descriptors. Clients may get half (ConnectionBudget).
+    private const int ReadPart = 4;
 
     private readonly string _root;
     private readonly DiskWaits _waits = new();
     private readonly FileRoom _room;
 
-    /// <summary>Opens a data directory; created, readable by its owner only, if it does not exist.</summary>
+    /// <summary>Opens a data directory. If it does not exist, it is created with access for its owner only.</summary>
     /// <param name="root">Path of the directory, absolute or relative to the current one.</param>
     /// <exception cref="DiskException">It cannot be created, or is not a directory.</exception>
     public RealFileSystem(string root)
@@ -45,7 +49,7 @@ public sealed class RealFileSystem : IFileSystem
     {
     }
 
-    /// <summary>The same, with at most so many files open that are only read.</summary>
+    /// <summary>Opens a data directory, with a limit on the descriptors of read-only files.</summary>
     internal RealFileSystem(string root, long mostRead)
     {
         _room = new(mostRead, path => OpenHandle(path, FileMode.Open, FileAccess.Read, isReopened: true));
@@ -67,7 +71,8 @@ public sealed class RealFileSystem : IFileSystem
             {
                 Directory.CreateDirectory(_root, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
 
-                // Only this makes its own name durable. A directory that may be written and not read cannot be synced.
+                // Syncing the parent makes the new directory's name durable. That is impossible if the parent is not
+                // readable.
                 using SafeFileHandle above = Libc.OpenDirectory(Path.GetDirectoryName(_root) ?? "/");
                 if (!above.IsInvalid && Libc.Flush(above, Syncs) != 0)
                 {
@@ -78,14 +83,16 @@ public sealed class RealFileSystem : IFileSystem
         catch (Exception e) when (DiskExceptions.IsDiskError(e)) { throw DiskExceptions.FromException(e, "create", root); }
     }
 
-    /// <summary>Why a directory could not be a data directory here, or null. Creates and changes nothing.</summary>
+    /// <summary>
+    /// Returns the reason why a path cannot be a data directory, or null if it can. It changes nothing.
+    /// </summary>
     /// <param name="root">Path of the directory, which need not exist.</param>
     public static DiskException? Objection(string root)
     {
         string path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
         if (Platform.IsWindows) { return WindowsFiles.Objection(path); }
 
-        // What is not there yet is created in the nearest directory above it that is.
+        // A missing directory would be created in its nearest existing ancestor.
         while (Libc.Access(path, mode: 0) != 0 && Marshal.GetLastPInvokeError() == Libc.NoEntry
             && Path.GetDirectoryName(path) is { } above)
         {
@@ -104,19 +111,21 @@ public sealed class RealFileSystem : IFileSystem
     /// <summary>Absolute path of the data directory.</summary>
     public string Root => _root;
 
-    /// <summary>How far a sync takes the data. It is temporary below the system's temporary directory.</summary>
+    /// <summary>
+    /// The durability of a sync. It is <see cref="SyncMode.Temporary"/> below the system's temporary directory.
+    /// </summary>
     internal SyncMode Syncs { get; init; }
 
     /// <summary>The file that is deleted when a write finds the disk full.</summary>
     internal ReserveFile Reserve { get; }
 
     /// <summary>
-    /// Is called when the log or an open table needs a file descriptor and none is left. Returns true to try again.
+    /// Called when the log or an open table needs a file descriptor and none is left. Returns true to try again.
     /// </summary>
     internal Func<DiskException, bool>? WaitForDescriptor { get; set; }
 
-    /// <summary>Room on the disk now.</summary>
-    /// <exception cref="DiskException">The disk does not tell.</exception>
+    /// <summary>Measures the disk's capacity and free space.</summary>
+    /// <exception cref="DiskException">The measurement failed.</exception>
     public DiskSpace Space()
     {
         if (Platform.IsWindows) { return WindowsFiles.Space(_root); }
@@ -157,7 +166,7 @@ public sealed class RealFileSystem : IFileSystem
     /// <inheritdoc/>
     public bool Exists(string path)
     {
-        // The class library's Exists says false for every error; "I could not look" must not read as "it is not there".
+        // File.Exists returns false for every error, and a failed lookup must not be mistaken for a missing file.
         if (Platform.IsWindows)
         {
             try { return WindowsFiles.Exists(Full(path)); }
@@ -194,7 +203,7 @@ public sealed class RealFileSystem : IFileSystem
             CreateDirectory(path);
         }
 
-        // Every start comes here, so this also closes the folders of earlier releases.
+        // Every start comes here, so this also restricts the directories that earlier releases created.
         if (path.Split('/')[0] is not ("" or ".") and var top) { RestrictToOwner(top); }
     }
 
@@ -217,7 +226,7 @@ public sealed class RealFileSystem : IFileSystem
     {
         _room.Keep(path);
 
-        // unlink, because File.Delete is content when there is no such file.
+        // File.Delete is avoided, because it succeeds if the file does not exist.
         if (Platform.IsWindows) { WindowsFiles.Delete(Full(path), path); }
         else if (Libc.Unlink(Full(path)) != 0) { throw DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "delete", path); }
     }
@@ -261,7 +270,8 @@ public sealed class RealFileSystem : IFileSystem
     private static bool IsOfLog(string path) => path.StartsWith(NodeCore.WalDirectory, StringComparison.Ordinal)
         && path.AsSpan(NodeCore.WalDirectory.Length) is [] or ['/', ..];
 
-    // Jobs are repeated after such a failure. It would end the node in the log, or in a read that applies an entry.
+    // Frees a descriptor or waits for one, and returns true if the caller should retry. Only the log and reopened files
+    // wait: a failed job is repeated, but a failure in the log, or in a read that applies an entry, would be fatal.
     private bool TryGetDescriptor(DiskException refusal, bool isReopened = false) =>
         refusal.Fault == DiskFault.TooManyFiles && (_room.TryMake()
             || ((isReopened || IsOfLog(refusal.FilePath)) && WaitForDescriptor?.Invoke(refusal) == true));
@@ -274,7 +284,8 @@ public sealed class RealFileSystem : IFileSystem
             int releases = Reserve.Releases;
             try
             {
-                // Sharing everything makes the lock that the class library takes a shared one: the directory's lock is what counts.
+                // With these sharing flags, the class library takes only a shared lock. The directory's lock excludes
+                // other nodes.
                 return Platform.IsWindows ? WindowsFiles.Open(full, how, access) : File.OpenHandle(full, how, access, FileShare.ReadWrite | FileShare.Delete);
             }
             catch (Exception e) when (DiskExceptions.IsDiskError(e))

@@ -29,14 +29,14 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
     private bool _wasRefused;
     private volatile int _releases;
 
-    /// <summary>Changes whenever the reserve has given room back.</summary>
+    /// <summary>A counter that changes whenever the reserve has released space.</summary>
     public int Releases => _releases;
 
-    /// <summary>Is called when the disk begins to refuse writes. It must not block.</summary>
+    /// <summary>Called when the disk begins to refuse writes. It must not block.</summary>
     public Action? Refused { get; set; }
 
-    /// <summary>Enlarges the reserve if there is room. Returns the room that is left beside it.</summary>
-    /// <param name="space">The room on the disk now.</param>
+    /// <summary>Enlarges the reserve if there is room. Returns the space that is free outside it.</summary>
+    /// <param name="space">The disk's current free space.</param>
     /// <param name="reserveBytes">See <see cref="NodeRuntimeOptions.ReserveBytes"/>.</param>
     public DiskSpace Refill(DiskSpace space, long reserveBytes)
     {
@@ -78,8 +78,8 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
         }
     }
 
-    // Linux keeps allocated blocks behind the end of a file, so there its length stays 0 and copies of it are empty.
-    // The class library would ignore an exceeded quota.
+    // Linux keeps blocks that are allocated beyond the end of a file, so there the length stays 0 and copies of the
+    // file are empty. The class library's preallocation would ignore an exceeded quota.
     private static bool TryCreate(string path, long bytes)
     {
         try
@@ -116,7 +116,7 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
         }
     }
 
-    // Returns false if the disk has no room for that much.
+    // Grows the reserve to this size. Returns false if the disk has no room for it.
     private bool TryHold(long bytes, int inodes)
     {
         if (bytes > _bytes)

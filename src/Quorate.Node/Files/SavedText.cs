@@ -3,7 +3,7 @@ using System.Text;
 namespace Quorate.Node.Files;
 
 /// <summary>Text is not valid in its encoding.</summary>
-/// <param name="encoding">The encoding that the text begins in.</param>
+/// <param name="encoding">The encoding that was detected at the start of the text.</param>
 /// <param name="line">The line of the first invalid byte, from 1.</param>
 internal sealed class SavedTextException(Encoding encoding, long line)
     : IOException($"line {line}: the text is not valid {encoding.WebName.ToUpperInvariant()}. Save it as UTF-8")

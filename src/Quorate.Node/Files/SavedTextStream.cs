@@ -6,7 +6,7 @@ namespace Quorate.Node.Files;
 /// Reads <see cref="SavedText"/> of any length as UTF-8, as it arrives. It drops a byte order mark and converts UTF-16
 /// and UTF-32. Other input passes unchanged, even if it is not valid UTF-8.
 /// </summary>
-/// <param name="input">Is disposed of with this stream.</param>
+/// <param name="input">The source, which is disposed of with this stream.</param>
 internal sealed class SavedTextStream(Stream input) : Stream
 {
     private readonly byte[] _piece = new byte[256 * 1024];

@@ -1,14 +1,14 @@
 namespace Quorate.Node.Files;
 
-/// <summary>How far a sync takes the data.</summary>
+/// <summary>The durability that a sync provides.</summary>
 internal enum SyncMode
 {
-    /// <summary>Through the drive's cache. The data survives a power loss.</summary>
+    /// <summary>A sync also flushes the drive's cache, so the data survives a power loss.</summary>
     Durable,
 
     /// <summary>The same, except on macOS, where the data may stay in the drive's cache.</summary>
     Temporary,
 
-    /// <summary>Nowhere. The data survives only the end of a process. For test clusters.</summary>
+    /// <summary>A sync does nothing, so the data survives only a crash of the process. For test clusters.</summary>
     None,
 }

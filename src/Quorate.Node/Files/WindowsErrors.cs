@@ -1,6 +1,7 @@
 namespace Quorate.Node.Files;
 
-// Errors of Windows (winerror.h) as the class library gives them in HResult: negative, so that none is taken for an errno.
+// Windows errors (winerror.h), as the class library reports them in HResult. They are negative, so none can be mistaken
+// for an errno.
 internal static class WindowsErrors
 {
     public const int InvalidFunction = Win32 | 1;
@@ -25,6 +26,6 @@ internal static class WindowsErrors
 
     private const int Win32 = unchecked((int)0x80070000);
 
-    /// <summary>The number that Windows itself gives it.</summary>
+    /// <summary>Returns the Win32 error code of an HResult.</summary>
     public static int NumberOf(int error) => error & 0xFFFF;
 }

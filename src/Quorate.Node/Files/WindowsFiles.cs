@@ -10,9 +10,12 @@ using Quorate.Core;
 namespace Quorate.Node.Files;
 
 /*
- * What RealFileSystem needs of Windows beyond the class library. An open file loses its name, or gets another one's, at once, as on Linux: NTFS calls that POSIX semantics
- * (FILE_DISPOSITION_INFORMATION_EX, FILE_RENAME_INFORMATION). Without them the name of a deleted file stays until it is closed, and no name is taken from an open one. A directory is
- * renamed only while nothing below it is open (MS-FSA, 2.1.4.2). Names are flushed like bytes: with the handle of their directory.
+ * The Windows calls that RealFileSystem needs beyond the class library.
+ *
+ * Deleting or replacing an open file takes effect at once, as on Linux. NTFS calls that POSIX semantics
+ * (FILE_DISPOSITION_INFORMATION_EX, FILE_RENAME_INFORMATION). Without them, a deleted file keeps its name until it is
+ * closed, and an open file cannot be replaced. A directory can be renamed only while no file below it is open (MS-FSA,
+ * 2.1.4.2). Names are made durable by flushing a handle of their directory.
  */
 [SupportedOSPlatform("windows")]
 internal static partial class WindowsFiles
@@ -21,8 +24,8 @@ internal static partial class WindowsFiles
     private const int DispositionInfo = 21; // FileDispositionInfoEx.
     private const int PlainDispositionInfo = 4; // FileDispositionInfo.
     private const byte PosixSemantics = 2;
-    private const byte Yes = 1; // Delete it; replace what has the name.
-    private const int NewNameAt = 20; // In FILE_RENAME_INFO of 64-bit systems.
+    private const byte Yes = 1; // The flag that requests the deletion, or the replacement of an existing target.
+    private const int NewNameAt = 20; // The name's offset in FILE_RENAME_INFO on 64-bit systems.
 
     private const uint ToAddFiles = 0x2;
     private const uint ToAddDirectories = 0x4;
@@ -36,11 +39,14 @@ internal static partial class WindowsFiles
     private const uint LinkItself = 0x00200000; // FILE_FLAG_OPEN_REPARSE_POINT.
     private const uint ReplaceExisting = 1;
 
-    // Virus scanners and indexers open what was just written, and some let nobody write, rename or delete it meanwhile.
+    // How long calls are retried. Virus scanners and indexers open new files, and some block writes, renames and
+    // deletions meanwhile.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Creates a directory that only this user, the system and its administrators can look into; does nothing if it exists.</summary>
+    /// <summary>
+    /// Creates a directory that only this user, the system and administrators can access. Does nothing if it exists.
+    /// </summary>
     public static void CreatePrivateDirectory(string path)
     {
         if (Directory.Exists(path)) { return; }
@@ -50,7 +56,7 @@ internal static partial class WindowsFiles
         rights.CreateDirectory(path);
     }
 
-    /// <summary>Why a directory could not be a data directory, or null.</summary>
+    /// <summary>Returns the reason why a path cannot be a data directory, or null if it can.</summary>
     public static DiskException? Objection(string path)
     {
         string existing = path;
@@ -60,12 +66,12 @@ internal static partial class WindowsFiles
         return directory.IsInvalid ? DiskExceptions.FromErrno(Marshal.GetHRForLastWin32Error(), "use", existing) : null;
     }
 
-    /// <summary>Room on the disk that holds a directory, which may be mounted below another one.</summary>
+    /// <summary>Measures the volume that holds a directory, which may be mounted below another volume.</summary>
     public static DiskSpace Space(string path) => GetDiskFreeSpace(path, out long free, out long total, 0) != 0
         ? new DiskSpace(total, free)
         : throw DiskExceptions.FromErrno(Marshal.GetHRForLastWin32Error(), "measure", path);
 
-    /// <summary>Opens a file and lets others do with it what they like.</summary>
+    /// <summary>Opens a file, and lets other handles read, write and delete it.</summary>
     public static SafeFileHandle Open(string path, FileMode how, FileAccess access)
     {
         for (long begin = Stopwatch.GetTimestamp(); ; Thread.Sleep(Pause))
@@ -73,13 +79,13 @@ internal static partial class WindowsFiles
             try { return File.OpenHandle(path, how, access, FileShare.ReadWrite | FileShare.Delete); }
             catch (IOException e) when (DiskExceptions.FaultOf(e.HResult) == DiskFault.InUse && Stopwatch.GetElapsedTime(begin) < Patience)
             {
-                // Somebody else's program has it.
+                // Another program has the file open.
             }
         }
     }
 
-    /// <summary>Opens or creates a file at whose end all is written.</summary>
-    /// <param name="path">Absolute.</param>
+    /// <summary>Opens or creates a file for appending.</summary>
+    /// <param name="path">The absolute path.</param>
     public static SafeFileHandle OpenToAppend(string path)
     {
         SafeFileHandle file = Open(path, ToAppend, OpenAlways, flags: 0);
@@ -104,8 +110,8 @@ internal static partial class WindowsFiles
     }
 
     /// <summary>Removes the name of a file, or an empty directory.</summary>
-    /// <param name="path">Absolute.</param>
-    /// <param name="name">For messages.</param>
+    /// <param name="path">The absolute path.</param>
+    /// <param name="name">The name for error messages.</param>
     public static void Delete(string path, string name) => Call("delete", name, () =>
     {
         int error = Set(path, DispositionInfo, [Yes | PosixSemantics, 0, 0, 0]);
@@ -113,8 +119,8 @@ internal static partial class WindowsFiles
     });
 
     /// <summary>Removes a directory and all it holds; does nothing if it does not exist.</summary>
-    /// <param name="path">Absolute.</param>
-    /// <param name="name">For messages.</param>
+    /// <param name="path">The absolute path.</param>
+    /// <param name="name">The name for error messages.</param>
     public static void DeleteDirectory(string path, string name)
     {
         var directory = new DirectoryInfo(path);
@@ -128,13 +134,13 @@ internal static partial class WindowsFiles
         Delete(path, name);
     }
 
-    /// <summary>Gives a file or directory another name; a file that had it is replaced.</summary>
-    /// <param name="from">Absolute.</param>
-    /// <param name="to">Absolute.</param>
-    /// <param name="name">For messages.</param>
+    /// <summary>Renames a file or directory, and replaces any file that has the new name.</summary>
+    /// <param name="from">The old absolute path.</param>
+    /// <param name="to">The new absolute path.</param>
+    /// <param name="name">The name for error messages.</param>
     public static void Rename(string from, string to, string name) => Call("rename", name, () =>
     {
-        // Flags, a directory's handle (none), and the new name after its length in bytes.
+        // FILE_RENAME_INFO: flags, a directory handle (none), the new name's length in bytes, and the name.
         string target = Whole(to);
         byte[] information = new byte[NewNameAt + (2 * target.Length) + 2];
         information[0] = Yes | PosixSemantics;
@@ -143,22 +149,22 @@ internal static partial class WindowsFiles
         int error = Set(from, RenameInfo, information);
         if (IsUnknown(error)) { error = MoveFile(Whole(from), target, ReplaceExisting) != 0 ? 0 : Marshal.GetHRForLastWin32Error(); }
 
-        // So it refuses a directory below which something is open.
+        // Windows reports "access denied" for a directory below which a file is open.
         return error == WindowsErrors.AccessDenied && Directory.Exists(from) ? WindowsErrors.SharingViolation : error;
     });
 
-    /// <summary>Gives a file a second name.</summary>
-    /// <param name="existing">Absolute.</param>
-    /// <param name="added">Absolute.</param>
-    /// <param name="name">For messages.</param>
+    /// <summary>Creates a hard link.</summary>
+    /// <param name="existing">The file's absolute path.</param>
+    /// <param name="added">The link's absolute path.</param>
+    /// <param name="name">The name for error messages.</param>
     public static void Link(string existing, string added, string name)
     {
         if (CreateHardLink(Whole(added), Whole(existing), 0) == 0) { throw DiskExceptions.FromLink(Marshal.GetHRForLastWin32Error(), name); }
     }
 
     /// <summary>Makes the names in a directory durable.</summary>
-    /// <param name="path">Absolute.</param>
-    /// <param name="name">For messages.</param>
+    /// <param name="path">The absolute path.</param>
+    /// <param name="name">The name for error messages.</param>
     public static void SyncDirectory(string path, string name)
     {
         using SafeFileHandle directory = Open(path, ToWrite, OpenExisting, AlsoDirectories);
@@ -166,9 +172,9 @@ internal static partial class WindowsFiles
         Sync(directory, name);
     }
 
-    /// <summary>Makes durable what was written to a file, and asks the disk to empty its own cache.</summary>
-    /// <param name="file">Open for writing.</param>
-    /// <param name="name">For messages.</param>
+    /// <summary>Makes a file's writes durable, and flushes the drive's cache.</summary>
+    /// <param name="file">A handle that is open for writing.</param>
+    /// <param name="name">The name for error messages.</param>
     public static void Sync(SafeFileHandle file, string name)
     {
         if (FlushFileBuffers(file) == 0) { throw DiskExceptions.FromErrno(Marshal.GetHRForLastWin32Error(), "sync", name); }
@@ -186,19 +192,19 @@ internal static partial class WindowsFiles
         if (error != 0) { throw DiskExceptions.FromErrno(error, operation, name); }
     }
 
-    // The change is made when the handle is closed, so before this returns.
+    // The change takes effect when the handle is closed, which is before this method returns.
     private static int Set(string path, int kind, ReadOnlySpan<byte> information)
     {
         using SafeFileHandle file = Open(path, ToDelete, OpenExisting, AlsoDirectories | LinkItself);
         return file.IsInvalid || SetFileInformation(file, kind, information, information.Length) == 0 ? Marshal.GetHRForLastWin32Error() : 0;
     }
 
-    // What file systems say that have no POSIX semantics.
+    // The errors of file systems that lack POSIX semantics.
     private static bool IsUnknown(int error) => error is WindowsErrors.InvalidFunction or WindowsErrors.NotSupported or WindowsErrors.InvalidParameter;
 
     private static SafeFileHandle Open(string path, uint access, uint how, uint flags) => CreateFile(Whole(path), access, ShareAll, 0, how, flags, 0);
 
-    // With this beginning a path may have more than 260 characters.
+    // This prefix allows a path of more than 260 characters.
     private static string Whole(string path) =>
         path.StartsWith(@"\\?\", StringComparison.Ordinal) ? path
         : path.StartsWith(@"\\", StringComparison.Ordinal) ? @"\\?\UNC\" + path[2..]

@@ -11,14 +11,15 @@ namespace Quorate.Node.Health;
 /// </summary>
 /// <param name="root">The data directory.</param>
 /// <param name="core">Knows the files of the replicas.</param>
-/// <param name="log">Knows its segments.</param>
+/// <param name="log">Knows the log's segments.</param>
 /// <param name="fail">Stops the node.</param>
 internal sealed class DirectoryWatch(string root, NodeCore core, WriteAheadLog log, Action<Exception> fail)
     : IDisposable
 {
     private const int FilesPerLook = 256;
 
-    // Only an open file can be told from a copy in its place. Further files are checked for their existence.
+    // A replaced file can be detected only if the original is open. Files beyond this limit are only checked for
+    // existence.
     private readonly long _maxOpen = Platform.HasInodes ? Math.Clamp(OpenFiles.Most() / 32, 0, 2048) : 0;
     private readonly Dictionary<RequiredFile, (SafeFileHandle File, FileName Name)> _open = [];
     private readonly Lock _gate = new();
@@ -44,7 +45,8 @@ internal sealed class DirectoryWatch(string root, NodeCore core, WriteAheadLog l
         _gate.Exit();
     }
 
-    // The node gives a file up before it deletes it. A lost file is therefore one that is still needed afterwards.
+    // The node stops requiring a file before it deletes it. A missing file therefore counts as lost only if it is still
+    // required after it was found missing.
     private string? FindLost()
     {
         if (FileName.IsMissing(FullPath(DataDirectoryLock.FileName))) { return DataDirectoryLock.FileName; }

@@ -14,7 +14,7 @@ public sealed record HealthProblem(string Check, string Reason, string? Keyspace
     /// <summary>The check that fails while an fsync of the log does not return.</summary>
     public const string DiskSync = "disk_sync";
 
-    /// <summary>The check that fails while a background task fails or the node's loop stands still.</summary>
+    /// <summary>The check that fails while a background task fails or a loop is stalled.</summary>
     public const string BackgroundTasks = "background_tasks";
 
     /// <summary>The check that fails while the audit log cannot be written.</summary>

@@ -9,7 +9,8 @@ namespace Quorate.Node.Health;
 internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceWatch space, Supervisor tasks, INodeLog log)
 {
     private readonly (long Turns, int Seconds)[] _progress = new (long, int)[loops.All.Length];
-    private volatile int _secondsWithoutTurn; // Counted, not measured: a paused process has no stalled loop.
+    // This counts checks instead of time, so a suspended process does not look stalled.
+    private volatile int _secondsWithoutTurn;
 
     /// <summary>The checks that doors have added.</summary>
     public ConcurrentQueue<Func<IEnumerable<HealthProblem>>> DoorChecks { get; } = new();

@@ -35,7 +35,7 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
     private readonly LineLimiter _limiter = new(TimeSpan.FromSeconds(10));
     private volatile bool _isDisposed;
 
-    /// <summary>For a door outside a server, as in a simulation. It lets exceptions pass.</summary>
+    /// <summary>The supervisor for a door outside a server, as in a simulation. It lets exceptions propagate.</summary>
     public static Supervisor None { get; } = new(NoLog.Instance, MemberClock.Real) { _isDisposed = true };
 
     /// <summary>The tasks that have ever failed, ordered by name.</summary>
@@ -121,7 +121,7 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
         return pause;
     }
 
-    /// <summary>Restarts nothing from now on.</summary>
+    /// <summary>Stops restarting tasks.</summary>
     /// <remarks>A node that ends cancels its tasks' calls, so a cancellation no longer counts as a failure.</remarks>
     public void Dispose() => _isDisposed = true;
 

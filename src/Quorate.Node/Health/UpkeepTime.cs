@@ -8,7 +8,10 @@ internal sealed class UpkeepTime(MemberClock clock) : TimeProvider
 {
     private const long MaxStepMilliseconds = 1000;
 
-    /// <summary>Returns a delay that ends at the nearest multiple of itself, or at most of a second.</summary>
+    /// <summary>
+    /// Rounds a delay so that it ends at the nearest multiple of a step. The step is the delay itself, but at most a
+    /// second.
+    /// </summary>
     public static TimeSpan Align(TimeSpan delay, long nowMilliseconds)
     {
         long step = Math.Min((long)delay.TotalMilliseconds, MaxStepMilliseconds);

@@ -2,42 +2,45 @@ using System.Globalization;
 
 namespace Quorate.Node.Logging;
 
-/// <summary>How much a line matters.</summary>
+/// <summary>The severity of a log message.</summary>
 public enum LogSeverity
 {
-    /// <summary>A change of state that is part of normal life.</summary>
+    /// <summary>A normal change of state.</summary>
     Info,
 
-    /// <summary>Somebody should look at it some day.</summary>
+    /// <summary>An operator should look at it eventually.</summary>
     Warning,
 
-    /// <summary>Somebody should look at it now.</summary>
+    /// <summary>An operator should look at it now.</summary>
     Error,
 }
 
-/// <summary>One fact of a line.</summary>
-/// <param name="Key">Short, stable, kebab-case or a single word.</param>
-/// <param name="Value">Any text; quoted and escaped when written.</param>
+/// <summary>One field of a log message.</summary>
+/// <param name="Key">A short, stable name in kebab-case.</param>
+/// <param name="Value">Any text. The log quotes and escapes it.</param>
 public readonly record struct LogField(string Key, string Value)
 {
-    /// <summary>A number, in the invariant culture.</summary>
+    /// <summary>Creates a field with a number, formatted in the invariant culture.</summary>
     public LogField(string key, long value)
         : this(key, value.ToString(CultureInfo.InvariantCulture))
     {
     }
 }
 
-/// <summary>Takes one line per change of state. Any thread; never throws; does not wait for the reader of the log.</summary>
+/// <summary>
+/// Receives one log message for each change of state. It is thread-safe, never throws, and never waits for the log's
+/// reader.
+/// </summary>
 public interface INodeLog
 {
-    /// <summary>Writes a line.</summary>
-    /// <param name="severity">How much it matters.</param>
-    /// <param name="name">What happened: kebab-case and stable, so that tools can count it.</param>
-    /// <param name="fields">Details. Secrets and values of keys never belong here.</param>
+    /// <summary>Writes a message.</summary>
+    /// <param name="severity">The severity.</param>
+    /// <param name="name">The event's name. It is in kebab-case and stable, so that tools can count it.</param>
+    /// <param name="fields">The details, which must never include secrets or stored values.</param>
     void Write(LogSeverity severity, string name, params ReadOnlySpan<LogField> fields);
 }
 
-/// <summary>Writes nowhere.</summary>
+/// <summary>A log that discards all messages.</summary>
 public sealed class NoLog : INodeLog
 {
     /// <summary>The one instance.</summary>

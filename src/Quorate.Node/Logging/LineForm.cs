@@ -5,7 +5,7 @@ using System.Text.Json;
 
 namespace Quorate.Node.Logging;
 
-/// <summary>Makes the text of a line. Any thread.</summary>
+/// <summary>Formats log lines. Thread-safe.</summary>
 internal sealed class LineForm
 {
     private const string MessageKey = "message";
@@ -13,15 +13,15 @@ internal sealed class LineForm
     private readonly LogFormat _format;
     private readonly TimeProvider _clock;
 
-    /// <param name="format">Form of the lines.</param>
-    /// <param name="clock">Time of the lines.</param>
+    /// <param name="format">The format of the lines.</param>
+    /// <param name="clock">The source of their timestamps.</param>
     public LineForm(LogFormat format, TimeProvider clock)
     {
         _format = format;
         _clock = clock;
     }
 
-    /// <summary>The line, with its end.</summary>
+    /// <summary>Returns the line, including its newline.</summary>
     public string Render(LogSeverity severity, string name, ReadOnlySpan<LogField> fields)
     {
         string time = _clock.GetUtcNow().UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
@@ -52,7 +52,7 @@ internal sealed class LineForm
         return line.Append('\n').ToString();
     }
 
-    // etcd's lines begin with a sentence; of ours most have only a name.
+    // etcd's log lines begin with a sentence. Most events here have only a name, which then serves as that sentence.
     private static string Message(string name, ReadOnlySpan<LogField> fields)
     {
         foreach (LogField field in fields)
@@ -70,7 +70,7 @@ internal sealed class LineForm
 
     private static void AppendJson(StringBuilder line, LogField field)
     {
-        // By way of UTF-8, which replaces halves of surrogate pairs; from a string they would throw.
+        // Converting to UTF-8 first replaces unpaired surrogates, for which the encoder would throw.
         byte[] value = Encoding.UTF8.GetBytes(field.Value);
         line.Append('"').Append(field.Key).Append("\":\"")
             .Append(JsonEncodedText.Encode(value, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)).Append('"');
@@ -83,7 +83,7 @@ internal sealed class LineForm
         else { line.Append('"').Append(OneLine(field.Value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal))).Append('"'); }
     }
 
-    // A remote side must not be able to forge a line.
+    // Control characters are escaped, so that a remote party cannot forge a line.
     private static string OneLine(string text)
     {
         if (!HasControl(text)) { return text; }

@@ -1,9 +1,9 @@
 namespace Quorate.Node.Logging;
 
-/// <summary>Lets one line per key and interval through, for lines that a remote side can cause. Any thread.</summary>
+/// <summary>Limits log lines that a remote party can cause to one per key and interval. Thread-safe.</summary>
 public sealed class LineLimiter
 {
-    // Keys are ours (an event and a configured peer), never remote text; the bound only guards against a mistake.
+    // A key names an event and a configured peer, and never has remote text. This limit only guards against a bug.
     private const int MostKeys = 1000;
 
     private readonly Lock _gate = new();
@@ -11,14 +11,14 @@ public sealed class LineLimiter
     private readonly Dictionary<string, (long LastWritten, long Suppressed)> _lines = [];
 
     /// <summary>Creates a limiter.</summary>
-    /// <param name="interval">Least time between two lines of a key.</param>
+    /// <param name="interval">The minimum time between two lines with the same key.</param>
     public LineLimiter(TimeSpan interval) => _interval = interval;
 
     internal MemberClock Clock { get; init; } = MemberClock.Real;
 
     /// <summary>True if a line of this key may be written now.</summary>
-    /// <param name="key">Event and subject.</param>
-    /// <param name="suppressed">Lines of this key that were held back since the last one.</param>
+    /// <param name="key">The event and its subject.</param>
+    /// <param name="suppressed">The number of lines with this key that were suppressed since the last one.</param>
     public bool MayWrite(string key, out long suppressed)
     {
         long now = Clock.GetTimestamp();

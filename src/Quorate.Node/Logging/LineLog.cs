@@ -2,26 +2,29 @@ using System.Text;
 
 namespace Quorate.Node.Logging;
 
-/// <summary>Form of a log line.</summary>
+/// <summary>The format of a log line.</summary>
 public enum LogFormat
 {
     /// <summary><c>time=... level=info event=became-leader shard=1 term=4</c></summary>
     Logfmt,
 
-    /// <summary>One JSON object a line, all values strings; the first keys are those of etcd's log: level, ts, msg.</summary>
+    /// <summary>
+    /// One JSON object per line, with strings for all values. The first keys are those of etcd's log: level, ts and
+    /// msg.
+    /// </summary>
     Json,
 
-    /// <summary>Time, level, message and, if there are some, the rest as JSON, between tabs; as etcd's console format.</summary>
+    /// <summary>etcd's console format: time, level, message and the other fields as JSON, separated by tabs.</summary>
     Console,
 }
 
 /// <summary>
-/// Writes lines to streams (standard error, files) from a thread of its own, so that a reader that does not read holds nobody up:
-/// beyond <see cref="MostWaiting"/> lines, new ones are dropped and counted.
+/// Writes log lines to streams, such as standard error or files, on its own thread, so that a stuck reader blocks no
+/// caller. While <see cref="MostWaiting"/> lines are queued, new ones are dropped and counted.
 /// </summary>
 public sealed class LineLog : INodeLog, IDisposable
 {
-    /// <summary>Most lines that wait for the stream.</summary>
+    /// <summary>The maximum number of queued lines.</summary>
     public const int MostWaiting = 1000;
 
     private readonly object _gate = new();
@@ -35,19 +38,19 @@ public sealed class LineLog : INodeLog, IDisposable
     private bool _closed;
 
     /// <summary>Starts a log.</summary>
-    /// <param name="stream">Where lines go; not closed by the log.</param>
-    /// <param name="format">Form of the lines.</param>
-    /// <param name="clock">Time of the lines.</param>
+    /// <param name="stream">The destination, which the log does not close.</param>
+    /// <param name="format">The format of the lines.</param>
+    /// <param name="clock">The source of their timestamps.</param>
     public LineLog(Stream stream, LogFormat format, TimeProvider? clock = null)
         : this([stream], format, LogSeverity.Info, clock)
     {
     }
 
     /// <summary>Starts a log.</summary>
-    /// <param name="streams">Where each line goes; not closed by the log.</param>
-    /// <param name="format">Form of the lines.</param>
-    /// <param name="least">Lines that matter less are left out.</param>
-    /// <param name="clock">Time of the lines.</param>
+    /// <param name="streams">The destinations, which the log does not close. Each gets every line.</param>
+    /// <param name="format">The format of the lines.</param>
+    /// <param name="least">The minimum severity that is written.</param>
+    /// <param name="clock">The source of the timestamps.</param>
     public LineLog(IEnumerable<Stream> streams, LogFormat format, LogSeverity least, TimeProvider? clock = null)
     {
         _streams = [.. streams];
@@ -76,8 +79,8 @@ public sealed class LineLog : INodeLog, IDisposable
         }
     }
 
-    /// <summary>Waits until all lines are written, but not for long: call it before the process exits.</summary>
-    /// <param name="timeout">Longest wait.</param>
+    /// <summary>Waits until all lines are written or the timeout passes. Call it before the process exits.</summary>
+    /// <param name="timeout">The maximum wait.</param>
     public void Flush(TimeSpan timeout)
     {
         long until = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
@@ -91,7 +94,7 @@ public sealed class LineLog : INodeLog, IDisposable
         }
     }
 
-    /// <summary>Writes what waits, for at most a second, and ends the thread.</summary>
+    /// <summary>Waits up to a second for the queued lines to be written, and lets the thread end.</summary>
     public void Dispose()
     {
         Flush(TimeSpan.FromSeconds(1));
@@ -128,13 +131,13 @@ public sealed class LineLog : INodeLog, IDisposable
             {
                 try
                 {
-                    if (stream.CanSeek) { stream.Seek(0, SeekOrigin.End); } // A file may have been cut short by whoever turns logs.
+                    if (stream.CanSeek) { stream.Seek(0, SeekOrigin.End); } // Log rotation may have truncated the file.
                     stream.Write(bytes);
                     stream.Flush();
                 }
                 catch (Exception e) when (e is IOException or ObjectDisposedException)
                 {
-                    // Nobody is left to be told: the log itself is gone.
+                    // The log itself has failed, so there is nowhere to report this.
                 }
             }
         }

@@ -1,21 +1,27 @@
 namespace Quorate.Node.Loop;
 
 /*
- * Requests that end while a thread runs a turn in the loop's place (NodeLoop.Help). If their callers answer briefly (DoorThread), what follows runs on that very thread as soon as
- * the loop is free again: no other thread need wake up. On a door's thread those of a whole turn, for it is there to serve clients; elsewhere only the first: where there are
- * more, the thread pool works on them side by side. The replies to several writes all go there, as a group.
+ * Chooses the thread that runs the continuation of a completed request, if its caller only writes a reply
+ * (DoorThread.Caller).
  *
- * An answer may have to read from the disk, and a peer's reader or the log's thread should not wait for that: once one did, answers that read go to the pool for a second.
+ * A thread that runs a turn in place of the loop (NodeLoop.Help) runs such continuations itself, as soon as it has
+ * released the loop, so no other thread need wake up. A door's thread keeps up to 64, because its job is to serve
+ * clients. Any other thread keeps only the first, and the thread pool runs the rest in parallel. The replies to several
+ * writes all go to the pool, as a group.
+ *
+ * A reply may have to read from the disk, and a peer's reader or the sync thread should not wait for that. After one
+ * such wait, these threads leave the replies to reads to the pool for a second.
  */
 internal static class BriefAnswers
 {
-    private const int MostAtDoor = 64; // The others are for the pool, which answers at the same time.
+    private const int MostAtDoor = 64; // Further replies go to the thread pool, which writes them in parallel.
     private const int GroupSize = 32;
     private const long PoolMilliseconds = 1000;
 
     private static readonly SpareRequests<Group> SpareGroups = new();
 
-    private static long _lastWait = -PoolMilliseconds; // By Environment.TickCount64.
+    // When a reply last waited for the disk, in Environment.TickCount64.
+    private static long _lastWait = -PoolMilliseconds;
 
     [ThreadStatic]
     private static bool _isHelping;
@@ -24,7 +30,7 @@ internal static class BriefAnswers
     private static List<IThreadPoolWorkItem>? _answering;
 
     [ThreadStatic]
-    private static int _next; // Of those.
+    private static int _next; // The index in _answering of the next item to run.
 
     [ThreadStatic]
     private static List<IThreadPoolWorkItem>? _ended;
@@ -39,17 +45,17 @@ internal static class BriefAnswers
     private static Group? _group;
 
     [ThreadStatic]
-    private static bool _keepsWrite; // The thread is not lent, and its one kept answer is that of a write.
+    private static bool _keepsWrite; // The thread is not lent, and the only reply that it has kept is that of a write.
 
-    // The answers that this thread has yet to write must not wait for the turn.
+    // The replies that this thread has yet to write go to the pool, so that they do not wait for the turn.
     public static void BeginHelp()
     {
         PassOn();
         _isHelping = true;
     }
 
-    // True: it is executed by EndHelp.
-    // mayRead: the answer looks at a view. readsDisk: it will likely wait for the disk; then others are not to wait for it.
+    // Returns true if this thread keeps the reply, which EndHelp then runs. `mayRead` says that the reply reads a view.
+    // `readsDisk` says that it will probably wait for the disk, so it is not queued behind other replies.
     public static bool TryKeep(IThreadPoolWorkItem ended, bool mayRead, bool readsDisk = false)
     {
         if (!_isHelping) { return false; }
@@ -75,7 +81,7 @@ internal static class BriefAnswers
     {
         (_isHelping, _keepsWrite) = (false, false);
         if (_ended is not { Count: > 0 } ended) { return; }
-        _ended = _spare; // Who is answered may ask again at once, and this thread help again.
+        _ended = _spare; // A caller that gets its reply may send a request at once, and so reenter this method.
         _spare = null;
         Answer(ended);
         _spare = ended;
@@ -83,7 +89,7 @@ internal static class BriefAnswers
 
     public static void BeginTurn() => _isInTurn = true;
 
-    // True: the reply to a write joins others of this turn, so that one thread of the pool wakes up for all of them.
+    // Returns true if the reply to a write joins a group of this turn. One pool thread wakes up for the whole group.
     public static bool TryGroup(IThreadPoolWorkItem ended)
     {
         if (!_isInTurn) { return false; }
@@ -99,14 +105,14 @@ internal static class BriefAnswers
         QueueGroup();
     }
 
-    // True: this thread sends after the answers that it is writing, so that they share one system call.
+    // Returns true if this thread will run the send after its current replies, so that they share one system call.
     public static bool TryFollow(IThreadPoolWorkItem send)
     {
         _answering?.Add(send);
         return _answering is not null;
     }
 
-    // The thread is about to wait for the disk: the answers behind this one do not.
+    // The thread is about to wait for the disk, so it passes its remaining replies to the pool.
     public static void NoteWait()
     {
         if (_answering is null) { return; }
@@ -126,7 +132,7 @@ internal static class BriefAnswers
         _group = null;
     }
 
-    // An answered caller may send its next request, run a turn and come here again.
+    // This is reentrant: a caller that gets its reply may send its next request, and run a turn.
     private static void Answer(List<IThreadPoolWorkItem> ended)
     {
         (IInlineCaller?, List<IThreadPoolWorkItem>?, int) outer = (DoorThread.Caller, _answering, _next);

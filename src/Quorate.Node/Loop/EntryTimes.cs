@@ -2,12 +2,12 @@ using Quorate.Core;
 
 namespace Quorate.Node.Loop;
 
-// When the last entries of a group came into this node's log, were on its disk, had a majority, and were applied. It grows while many wait for that, and once somebody asks for those
-// that are done. Loop only.
+// Records when a shard's latest entries were appended, synced, committed and applied on this node. The ring grows when
+// many entries are uncommitted, and when a caller first asks for the times of an entry. Loop only.
 internal sealed class EntryTimes
 {
     public const int Most = 1024;
-    public const int Remembered = 4096; // Half a second of a busy group: who asks does so within that. 128 KiB.
+    public const int Remembered = 4096; // Half a second of a busy shard, in 128 KiB. Callers ask within that time.
 
     private Stamps[] _ring = new Stamps[16];
     private ulong _logged;
@@ -15,10 +15,10 @@ internal sealed class EntryTimes
     private ulong _agreed;
     private ulong _applied;
 
-    // The group has got on. One stamp for all: what happens in one turn happens at once.
+    // Records the log's progress. All events of one turn get the same timestamp.
     public void Note(long now, LogIndex last, LogIndex durable, LogIndex commit)
     {
-        // What was cut off and written anew counts anew.
+        // Entries that replace a truncated suffix get new timestamps.
         (_logged, _synced) = (Math.Min(_logged, last.Value), Math.Min(_synced, durable.Value));
         if (last.Value > commit.Value && last.Value - commit.Value > (ulong)_ring.Length && _ring.Length < Most) { Grow(); }
         for (ulong i = First(_logged, last.Value); i <= last.Value; i++) { At(i) = new Stamps { Logged = now }; }
@@ -29,7 +29,7 @@ internal sealed class EntryTimes
 
     public void Applied(long now, LogIndex index)
     {
-        ulong last = Math.Min(index.Value, _logged); // What came as a snapshot was never logged here.
+        ulong last = Math.Min(index.Value, _logged); // Entries that a snapshot covers were never appended here.
         for (ulong i = First(_applied, last); i <= last; i++) { At(i).Applied = now; }
         _applied = Math.Max(_applied, last);
     }
@@ -39,11 +39,11 @@ internal sealed class EntryTimes
         while (_ring.Length < Remembered) { Grow(); }
     }
 
-    // Zeros if it is not known, or not any more.
+    // Returns zeros if the entry is not in the ring.
     public Stamps Of(LogIndex entry) =>
         entry != LogIndex.Zero && entry.Value <= _logged && _logged - entry.Value < (ulong)_ring.Length ? At(entry.Value) : default;
 
-    // Of those that have a place: after a snapshot there are millions that never were here.
+    // Returns the first index after `before` that fits into the ring. A snapshot may skip millions of indexes.
     private ulong First(ulong before, ulong now) => Math.Max(before + 1, now >= (ulong)_ring.Length ? now - (ulong)_ring.Length + 1 : 1);
 
     private ref Stamps At(ulong index) => ref _ring[index & (ulong)(_ring.Length - 1)];

@@ -24,8 +24,9 @@ internal readonly record struct InboxItem(
     InboxKind Kind, object? Subject = null, object? Detail = null, ReadOnlyMemory<byte> Frame = default, int Share = 0);
 
 /// <summary>
-/// What waits for a loop. Any thread posts, and a turn takes all at once. The inbox also decides who runs the loop:
-/// its own thread, a thread that brings work, or nobody during a control turn.
+/// The queue of work for one loop. Any thread may post, and a turn takes all items at once. The inbox also decides
+/// which thread runs the loop: its own, a helper (a thread that brings work and runs the turn itself), or none during a
+/// control turn.
 /// </summary>
 /// <remarks>
 /// Requests are limited here, and frames by their links. All other items are limited by what the loop has started.
@@ -50,10 +51,10 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     private bool _owesPauseNotice;
     private volatile bool _isClosed;
 
-    /// <summary>Gives the first shard of a shard's keyspace.</summary>
+    /// <summary>Maps a shard to the first shard of its keyspace.</summary>
     public Func<ShardId, ShardId> KeyspaceOf { get; init; } = static shard => shard;
 
-    /// <summary>Is called when the turn ends for which <see cref="TryPause"/> has failed.</summary>
+    /// <summary>Called at the end of the turn that made <see cref="TryPause"/> fail.</summary>
     public Action? Paused { get; init; }
 
     /// <summary>False if only the loop's own thread may run it.</summary>
@@ -66,7 +67,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         get { lock (_gate) { return _limits.Waiting; } }
     }
 
-    /// <summary>True if a helping thread does what waits sooner than the loop's thread would wake up.</summary>
+    /// <summary>True if a helper can handle the waiting items sooner than the loop's thread would wake up.</summary>
     public bool HasLittle
     {
         get { lock (_gate) { return !_mustPause && (_count is 1 or 2 || (_count > 0 && DoorThread.IsLent)); } }
@@ -172,13 +173,13 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
-    /// <summary>Takes all that waits, for a thread that helps.</summary>
+    /// <summary>Takes all waiting items. Only the current helper may call it.</summary>
     public ReadOnlySpan<InboxItem> TakeToHelp()
     {
         lock (_gate) { return TakeAll(); }
     }
 
-    /// <summary>Ends the help. The loop's thread continues if anything is left.</summary>
+    /// <summary>Ends the caller's role as helper. The loop's thread continues if any work is left.</summary>
     public void EndHelp(bool hasMore)
     {
         lock (_gate)
@@ -190,7 +191,10 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
-    /// <summary>Takes all that waits, in order, or waits up to the timeout. Valid until the next call.</summary>
+    /// <summary>
+    /// Takes all waiting items in order, after waiting up to the timeout if there are none. Only the loop's thread
+    /// calls it. The result is valid until items are taken again.
+    /// </summary>
     public ReadOnlySpan<InboxItem> Take(int timeoutMilliseconds)
     {
         lock (_gate)

@@ -9,7 +9,7 @@ namespace Quorate.Node.Loop;
 /// </summary>
 internal sealed class InboxLimits(int maxRequests, long maxBytes)
 {
-    private const int RequestBytes = 256; // What a request costs beside its command.
+    private const int RequestBytes = 256; // The memory that a request takes in addition to its command.
     private const int ReserveParts = 16;
 
     private readonly Dictionary<ShardId, Use> _inReserve = [];
@@ -37,7 +37,7 @@ internal sealed class InboxLimits(int maxRequests, long maxBytes)
         return true;
     }
 
-    /// <summary>The loop has taken all requests.</summary>
+    /// <summary>Resets the counts, after the loop has taken all requests.</summary>
     public void Clear()
     {
         (_system, _data) = (default, default);

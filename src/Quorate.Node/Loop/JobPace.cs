@@ -1,8 +1,9 @@
 namespace Quorate.Node.Loop;
 
 /*
- * Bounds what merges write, in bytes a second. A job thread enters its pace before it runs a merge; from then on each write of a
- * file on that thread waits its turn. Flushes and all else on the disk are never held up here.
+ * A rate limiter for the writes of compactions, like RocksDB's RateLimiter. A thread runs a job through Run, and each
+ * file write on that thread then waits in Take. The log's segment job is limited too. Flushes and the log's own writes
+ * are never limited.
  */
 internal sealed class JobPace : IDisposable
 {
@@ -16,11 +17,12 @@ internal sealed class JobPace : IDisposable
     private readonly PaceTuner _tuner;
     private readonly LatencyCounter _syncs;
     private readonly Func<int> _pressure;
-    private readonly long[] _lastSyncs = new long[2]; // Count and ticks at the last look.
+    // The count and total ticks of the log's fsyncs at the last sample.
+    private readonly long[] _lastSyncs = new long[2];
     private long _lookedAt;
-    private long _bytes; // Since the last look.
+    private long _bytes; // Written since the last sample.
     private long _rate = PaceTuner.Unlimited;
-    private double _due; // When the next write may begin, in seconds of the clock.
+    private double _due; // When the next write may begin, in seconds on Clock.
     private long _waitedTicks;
     private bool _isStopping;
 
@@ -32,7 +34,7 @@ internal sealed class JobPace : IDisposable
         IsLimiting = target > TimeSpan.Zero;
     }
 
-    // The pace of the thread's job, if it has one.
+    // The limiter of the job that this thread runs; null if its writes are not limited.
     public static JobPace? Current => _current;
 
     public bool IsLimiting { get; }
@@ -42,17 +44,17 @@ internal sealed class JobPace : IDisposable
     // Releases the lock until it is pulsed, or until that many milliseconds have passed on the clock.
     public Func<object, int, bool> Wait { get; init; } = Monitor.Wait;
 
-    // Bytes a second that merges may write now. There is no limit while none is writing.
+    // The bytes per second that compactions may write now. It is reported as unlimited while none is writing.
     public long Rate => Milliseconds - Volatile.Read(ref _lookedAt) < IdleMilliseconds
         ? Volatile.Read(ref _rate)
         : PaceTuner.Unlimited;
 
-    // How long merges have waited here, in all.
+    // The total time that writers have waited here.
     public TimeSpan Waited => new(Volatile.Read(ref _waitedTicks));
 
     private long Milliseconds => (long)Clock.GetElapsedTime(0).TotalMilliseconds;
 
-    // Runs something at this pace.
+    // Runs a job on this thread, and limits the rate of its file writes.
     public void Run(Action job)
     {
         _current = this;
@@ -60,7 +62,7 @@ internal sealed class JobPace : IDisposable
         finally { _current = null; }
     }
 
-    // Waits until so many bytes may be written.
+    // Blocks until the caller may write this many bytes.
     public void Take(int bytes)
     {
         lock (_gate)
@@ -78,7 +80,7 @@ internal sealed class JobPace : IDisposable
         }
     }
 
-    // Jobs that are out run to their end as fast as they can.
+    // Lifts the limit, so that running jobs finish as fast as they can.
     public void Dispose()
     {
         lock (_gate)
@@ -88,7 +90,7 @@ internal sealed class JobPace : IDisposable
         }
     }
 
-    // The caller holds the lock. No timer does this, so an idle member does not wake up for it.
+    // Adjusts the rate once per period. The caller holds the lock. There is no timer, so an idle member stays asleep.
     private long CurrentRate()
     {
         if (!IsLimiting || Milliseconds - _lookedAt < PeriodMilliseconds) { return _rate; }

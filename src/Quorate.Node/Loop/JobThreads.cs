@@ -2,8 +2,9 @@ using Quorate.Replication;
 
 namespace Quorate.Node.Loop;
 
-// The threads for long work: flushes, compactions and snapshot files. NodeCore bounds the number of jobs, JobQueue
-// orders them, and JobPace limits what compactions write. One thread beyond `count` is the system shards' reserve.
+// The threads for background jobs: flushes, compactions and snapshot files. NodeCore bounds the number of jobs,
+// JobQueue orders them, and JobPace limits the write rate of compactions. There are `count` threads, and one more that
+// is reserved for the system shards.
 internal sealed class JobThreads
 {
     private readonly object _gate = new();
@@ -41,7 +42,7 @@ internal sealed class JobThreads
         }
     }
 
-    // Drops what has not begun and waits for the rest. False if a job still runs when the time is up.
+    // Drops the waiting jobs and waits for the running ones. Returns false if one still runs after the timeout.
     public bool Stop(TimeSpan timeout)
     {
         long until = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
@@ -64,7 +65,7 @@ internal sealed class JobThreads
                 if (job.IsMerge && _pace is not null) { _pace.Run(job.Run); }
                 else { job.Run(); }
             }
-            catch (Exception e) { failure = e; } // NodeCore decides what it means.
+            catch (Exception e) { failure = e; } // NodeCore decides how to handle it.
             lock (_gate)
             {
                 _queue.Finish(job);

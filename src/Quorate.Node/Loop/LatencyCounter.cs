@@ -1,20 +1,24 @@
 namespace Quorate.Node.Loop;
 
-/// <summary>How long something took, over the life of the node; a copy.</summary>
-/// <param name="Count">How often it happened.</param>
-/// <param name="Bytes">Bytes handled in all.</param>
-/// <param name="Total">Time spent in all.</param>
-/// <param name="Last">The last one.</param>
-/// <param name="Longest">The longest one.</param>
-/// <param name="Buckets">Counts by duration: bucket i holds those under 2^(i+4) microseconds that are in no lower one; the last, the rest.</param>
+/// <summary>A snapshot of an operation's latency since the node started.</summary>
+/// <param name="Count">The number of operations.</param>
+/// <param name="Bytes">The total bytes that they handled.</param>
+/// <param name="Total">Their total duration.</param>
+/// <param name="Last">The duration of the latest operation.</param>
+/// <param name="Longest">The maximum duration.</param>
+/// <param name="Buckets">
+/// A histogram, which is not cumulative. The exclusive upper bound of bucket i is 2^(i+4) microseconds, and the last
+/// bucket has none.
+/// </param>
 public sealed record LatencySummary(
     long Count, long Bytes, TimeSpan Total, TimeSpan Last, TimeSpan Longest, IReadOnlyList<long> Buckets);
 
-// Written by one thread, read by any. Readers may see a sum and a count of two different moments; that is good enough here.
+// A latency histogram with one writer at a time and any number of readers. A reader may see a sum and a count from
+// different moments, which is accurate enough for metrics.
 internal sealed class LatencyCounter
 {
     private const int LeastBits = 4;
-    private readonly long[] _buckets = new long[20]; // 16 us, 32 us ... 8.4 s, and beyond.
+    private readonly long[] _buckets = new long[20]; // The upper bounds are 16 us, 32 us ... 4.2 s, and infinity.
     private long _count;
     private long _bytes;
     private long _totalTicks;

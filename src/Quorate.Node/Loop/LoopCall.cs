@@ -1,6 +1,6 @@
 namespace Quorate.Node.Loop;
 
-/// <summary>Work for a loop whose caller waits for it.</summary>
+/// <summary>A function that runs on a loop while its caller waits.</summary>
 internal interface ILoopCall
 {
     /// <summary>True if it runs in a control turn.</summary>
@@ -8,11 +8,11 @@ internal interface ILoopCall
 
     void Run();
 
-    /// <summary>The loop has ended first.</summary>
+    /// <summary>Cancels the call, because the loop has ended before completing it.</summary>
     void Abandon();
 }
 
-/// <summary>A call with a result. An exception ends the loop, as everywhere.</summary>
+/// <summary>A call with a result. If the function throws, the loop fails, as with any other exception.</summary>
 internal sealed class LoopCall<T>(Func<T> function, bool needsControl) : ILoopCall
 {
     private readonly TaskCompletionSource<T> _result = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -7,14 +7,14 @@ namespace Quorate.Node.Loop;
 /// <summary>Copies the statuses of a loop's shards into the table that doors read, at a limited rate.</summary>
 internal sealed class LoopStatuses(ConcurrentDictionary<ShardId, ShardStatus> published, TurnTimes times)
 {
-    private const int StatusesPerTick = 8; // More are published less often.
+    private const int StatusesPerTick = 8; // If more statuses change, they are published less often.
 
     private readonly List<(ShardId Shard, ShardStatus? Status)> _news = [];
-    private readonly Dictionary<ShardId, int> _pressures = []; // Of shards whose flushes or compactions are behind.
+    private readonly Dictionary<ShardId, int> _pressures = []; // Only shards whose flushes or compactions are behind.
     private volatile int _mostPressure;
     private int _waitTicks;
 
-    /// <summary>True if the change must not wait for a tick, as that of a leader must not.</summary>
+    /// <summary>True if a change, such as a new leader, must be published without waiting for a tick.</summary>
     public bool IsUrgent { get; set; }
 
     /// <summary>The highest <see cref="ShardStatus.WritePressure"/> of the loop's shards. Any thread.</summary>

@@ -7,12 +7,14 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /// <summary>
-/// Runs one <see cref="ShardLoop"/>. A turn takes all that waits in the inbox, runs the due ticks, passes the items on
-/// and flushes. The loop's own thread runs it or, while that sleeps, the thread that brings it work.
+/// Runs one <see cref="ShardLoop"/>. A turn takes all items from the inbox, runs the due ticks, passes the items to the
+/// ShardLoop and flushes it. The loop's own thread runs the turn or, while that thread sleeps, a helper: the thread
+/// that brings the work.
 /// </summary>
 internal sealed class NodeLoop : INodeHost
 {
-    public const int StallSeconds = 5; // Without a turn. An idle loop turns ten times a second.
+    // A loop without a turn for this long is stalled. An idle loop has ten turns a second.
+    public const int StallSeconds = 5;
 
     private const int MostTurnsAtDoor = 8;
     private const int TurnsPerSample = 13; // A prime, because turns repeat in short cycles.
@@ -29,10 +31,10 @@ internal sealed class NodeLoop : INodeHost
     private long _stopUntil = long.MaxValue;
     private volatile bool _isReadyToStop;
     private long _turns;
-    private long _stallsAt = long.MaxValue; // In Environment.TickCount64.
+    private long _stallsAt = long.MaxValue; // When the loop counts as stalled, in Environment.TickCount64.
     private long _cpuTicks;
     private TimeSpan _owedSleep;
-    private int _jobTicks; // Left of TicksAfterJob.
+    private int _jobTicks; // The remaining ticks of TicksAfterJob, which are not postponed.
 
     public NodeLoop(NodeLoops loops, int index, NodeRuntimeOptions options, LargeCommandTurn largeTurn)
     {
@@ -56,7 +58,7 @@ internal sealed class NodeLoop : INodeHost
 
     public long Turns => Volatile.Read(ref _turns);
 
-    /// <summary>An estimate from a sample of the turns, whichever thread has run them.</summary>
+    /// <summary>The loop's CPU time, estimated from a sample of its turns on any thread.</summary>
     public TimeSpan CpuTime => new(Volatile.Read(ref _cpuTicks));
 
     public long SkippedTicks => _clock.Skipped;
@@ -86,7 +88,10 @@ internal sealed class NodeLoop : INodeHost
 
     public bool Join(int milliseconds) => _thread.Join(milliseconds);
 
-    /// <summary>On the system loop: all loops end once they are ready to stop, or at that TickCount64.</summary>
+    /// <summary>
+    /// Begins a graceful stop. All loops end once they are ready, or when TickCount64 reaches <paramref name="until"/>.
+    /// Only the system loop calls it.
+    /// </summary>
     public void StopBy(long until)
     {
         _loops.Core.BeginStop();
@@ -96,7 +101,7 @@ internal sealed class NodeLoop : INodeHost
     public void Post(Action action) => Inbox.Post(new(InboxKind.Action, action));
 
     /// <summary>Calls a function in a turn of this loop, or in a control turn.</summary>
-    /// <exception cref="OperationCanceledException">The loop has ended first.</exception>
+    /// <exception cref="OperationCanceledException">The loop ended before it completed the call.</exception>
     public Task<T> CallAsync<T>(Func<T> function, bool needsControl = false)
     {
         var call = new LoopCall<T>(function, needsControl);
@@ -104,15 +109,15 @@ internal sealed class NodeLoop : INodeHost
         return call.Task;
     }
 
-    /// <summary>Runs the turn that the inbox has granted. A door's thread first brings its other requests.</summary>
+    /// <summary>Runs the turn that the inbox has granted. A lent thread first submits its other requests.</summary>
     public void HelpSoon()
     {
         if (!DoorThread.TryOwe(this)) { Help(); }
     }
 
     /// <summary>
-    /// Runs a few turns in place of the sleeping thread, which saves a lone client two wake-ups. Long work is left to
-    /// that thread, because the caller has other clients.
+    /// Runs a few turns in place of the loop's sleeping thread, which saves a single client two wake-ups. Long work is
+    /// left to the loop's thread, because the caller has other clients to serve.
     /// </summary>
     public void Help()
     {
@@ -196,7 +201,7 @@ internal sealed class NodeLoop : INodeHost
         DoorThread.RunsLoop = true;
         try
         {
-            bool hasMore = true; // Opening may have left something to do.
+            bool hasMore = true; // Opening the replicas may have left work to do.
             while (!Guard.HasFailed && !Inbox.IsClosed && !HasStopped())
             {
                 int postponable = MayPostpone ? _loop.TicksBeforeHeartbeat : 0;
@@ -318,7 +323,7 @@ internal sealed class NodeLoop : INodeHost
         Inbox.Close();
         foreach (ref readonly InboxItem item in Inbox.Take(0))
         {
-            // The loop never saw these, so nothing happened.
+            // NodeCore never saw these items, so they had no effect.
             switch (item.Subject)
             {
                 case PendingProposal proposal: proposal.Refuse(RequestOutcome.Stopping); break;
@@ -330,7 +335,8 @@ internal sealed class NodeLoop : INodeHost
 
         foreach (ILoopCall call in _awaitingControl) { call.Abandon(); }
 
-        // The others may have happened, or may happen yet. After a graceful end, closing the replicas answers them.
+        // The requests that NodeCore has seen may have taken effect, or may still. After a graceful stop, closing the
+        // replicas completes them.
         if (Guard.HasFailed) { Guard.Pending.AbandonAll(RequestOutcome.Unknown); }
         if (Index > 0) { return; }
         foreach (NodeLoop other in _loops.All.Skip(1))

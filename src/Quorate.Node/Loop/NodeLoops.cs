@@ -9,8 +9,8 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /// <summary>
-/// The threads of a node's loops, and what they share. It gives each frame, durable batch and finished job to its loop.
-/// Any thread may call it.
+/// The loops of a node, and the parts that they share. It routes each frame, durable batch and finished job to its
+/// loop. Any thread may call it.
 /// </summary>
 internal sealed class NodeLoops : IPeerReceiver
 {
@@ -76,7 +76,7 @@ internal sealed class NodeLoops : IPeerReceiver
     }
 
     /// <summary>
-    /// The loop of a shard; null if the shard has had no replica here, and several loops could get it.
+    /// Returns a shard's loop; null if the shard has had no replica here and several loops could get it.
     /// </summary>
     public NodeLoop? Of(ShardId shard) => Core.LoopOf(shard) is { } loop ? All[loop.Index] : null;
 
@@ -87,7 +87,7 @@ internal sealed class NodeLoops : IPeerReceiver
         return All.All(loop => loop.Join((int)Math.Max(1, until - Environment.TickCount64)));
     }
 
-    /// <summary>From now on no loop acknowledges, sends or takes anything.</summary>
+    /// <summary>Stops all loops from acknowledging, sending or accepting anything.</summary>
     public void Halt()
     {
         foreach (NodeLoop loop in All) { loop.Guard.HasFailed = true; }
@@ -128,7 +128,7 @@ internal sealed class NodeLoops : IPeerReceiver
         }
     }
 
-    // A reader never runs a data loop either. Each loop releases a share of the frame's bytes.
+    // A connection's reader never runs a data loop either. Each loop releases its share of the frame's bytes.
     void IPeerReceiver.Received(PeerLink link, PeerConnection connection, ReadOnlyMemory<byte> frame)
     {
         long heardAt = connection.HeardAt;

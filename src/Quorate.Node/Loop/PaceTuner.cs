@@ -1,47 +1,53 @@
 namespace Quorate.Node.Loop;
 
-/// <summary>What is known of the last period when the pace of merges is set anew.</summary>
-/// <param name="Pressure">How far merges are behind, in thousandths of what refuses writes; of the shard that is worst off.</param>
-/// <param name="Syncs">Syncs of the log in the period: requests that waited for the disk.</param>
-/// <param name="MeanSync">How long one took.</param>
-/// <param name="Bytes">The bytes that merges wrote in the period.</param>
-/// <param name="Period">Its length, including the time in which no merge ran.</param>
+/// <summary>The measurements of the last period, from which the next rate limit of compactions is computed.</summary>
+/// <param name="Pressure">The highest write pressure of any shard. At 1,000, the shard refuses writes.</param>
+/// <param name="Syncs">The number of fsyncs of the log. If it is 0, no request waited for the disk.</param>
+/// <param name="MeanSync">Their mean duration.</param>
+/// <param name="Bytes">The bytes that compactions wrote in the period.</param>
+/// <param name="Period">The length of the period, including the time in which no compaction ran.</param>
 internal readonly record struct PaceSample(int Pressure, long Syncs, TimeSpan MeanSync, long Bytes, TimeSpan Period);
 
 /// <summary>
-/// How many bytes a second merges may write. While requests find the disk quick it grows; while their syncs take longer than
-/// the target it shrinks, but never below what the pressure asks for. Nobody waits for the disk, or merges are far behind: no limit.
-/// The rate also stays near the recent average, so that merges work steadily instead of in bursts.
+/// Computes how many bytes per second compactions may write. The rate grows while the log's fsyncs meet the target and
+/// shrinks while they do not, down to a minimum that rises with the write pressure. It also stays near the recent
+/// average, so that compactions work steadily instead of in bursts. There is no limit while the log is idle or
+/// compactions are far behind.
 /// </summary>
-/// <remarks>Growing by steps and shrinking by a part finds a fair share, as TCP does (Chiu and Jain, 1989). No clock: the caller has the periods.</remarks>
+/// <remarks>
+/// Additive increase with multiplicative decrease converges to a fair share, as in TCP (Chiu and Jain, 1989). This
+/// class reads no clock; the caller measures the periods.
+/// </remarks>
 internal sealed class PaceTuner(TimeSpan target)
 {
     public const long Unlimited = long.MaxValue;
-    public const long LeastBytes = 4L * 1024 * 1024;    // A second, at no pressure.
-    public const long MostBytes = 1024L * 1024 * 1024;  // More than disks of today write.
-    private const long StepBytes = 4L * 1024 * 1024;    // Each period.
-    public const int UrgentPressure = 500;              // Writers are slowed from here on: worse for them than a slower disk.
-    private const long MinCeiling = 64L * 1024 * 1024;  // Per second: about half of what one merge can do.
-    private const double AverageSeconds = 10;           // A busy shard completes a few rounds of merges in this time.
-    private const double Headroom = 1.25;               // Merges that keep up then work four fifths of the time.
-    private const int UsualPressure = 300;              // Level 0 reaches 250 before each of its merges.
-    private const double PressurePerMultiple = 50;      // This much more pressure adds the usual ceiling again.
+    public const long LeastBytes = 4L * 1024 * 1024; // Per second, without write pressure.
+    public const long MostBytes = 1024L * 1024 * 1024; // Per second. Current disks rarely sustain more.
+    private const long StepBytes = 4L * 1024 * 1024; // The increase per period.
+    // Writes are throttled from this pressure on, which hurts them more than a busy disk.
+    public const int UrgentPressure = 500;
+    private const long MinCeiling = 64L * 1024 * 1024; // Per second: about half of what one compaction can write.
+    private const double AverageSeconds = 10; // A busy shard completes a few rounds of compactions in this time.
+    private const double Headroom = 1.25; // Compactions that keep up then work four fifths of the time.
+    private const int UsualPressure = 300; // Level 0 reaches 250 before each of its compactions.
+    private const double PressurePerMultiple = 50; // Each such step above UsualPressure adds the usual ceiling again.
 
     private long _rate = MinCeiling;
-    private double _average; // The bytes that merges write in a second.
+    private double _average; // The moving average of the bytes that compactions write per second.
 
     public long Next(PaceSample sample)
     {
         _average = ((_average * AverageSeconds) + sample.Bytes) / (AverageSeconds + sample.Period.TotalSeconds);
         if (sample.Pressure >= UrgentPressure) { return Unlimited; }
         if (sample.Syncs == 0) { return Unlimited; }
-        long floor = LeastBytes + (LeastBytes * sample.Pressure / 25); // 20 times as much just before it is urgent.
+        // It reaches about 20 times the minimum just below UrgentPressure.
+        long floor = LeastBytes + (LeastBytes * sample.Pressure / 25);
         _rate = sample.MeanSync > target ? _rate - (_rate / 4) : _rate + StepBytes;
         _rate = Math.Clamp(_rate, floor, MostBytes);
         return (long)Math.Min(_rate, Ceiling(sample.Pressure));
     }
 
-    // A merge at full speed can halve the throughput for seconds, although each fsync stays below the target.
+    // A compaction at full speed can halve the throughput for seconds, although each fsync stays below the target.
     private double Ceiling(int pressure) =>
         Math.Max(MinCeiling, _average * Headroom)
         * (1 + (Math.Max(0, pressure - UsualPressure) / PressurePerMultiple));

@@ -6,8 +6,8 @@ using Quorate.Replication;
 
 namespace Quorate.Node.Loop;
 
-// A request that the loop has taken and NodeCore not completed yet. Kept in a list of the loop, so that a node that fails
-// can still tell its callers that the outcome is unknown, without asking a NodeCore that is broken.
+// A request that the loop has taken and NodeCore has not completed yet. The loop keeps these in a list, so that a
+// failed node can report an unknown outcome to their callers without using the broken NodeCore.
 internal interface IPendingRequest
 {
     IPendingRequest? Next { get; set; }
@@ -17,7 +17,7 @@ internal interface IPendingRequest
     void Abandon(RequestOutcome outcome);
 }
 
-// The list's links are in the requests themselves. Loop only.
+// An intrusive doubly linked list. A request is in at most one list, and has no links outside it. Loop only.
 internal sealed class PendingList
 {
     private IPendingRequest? _first;
@@ -31,7 +31,7 @@ internal sealed class PendingList
 
     public void Remove(IPendingRequest request)
     {
-        if (request.Previous is null && _first != request) { return; } // Was never added: refused before the loop saw it.
+        if (request.Previous is null && _first != request) { return; } // The request is not in the list.
         if (request.Previous is { } previous) { previous.Next = request.Next; }
         else { _first = request.Next; }
         if (request.Next is { } next) { next.Previous = request.Previous; }
@@ -46,12 +46,13 @@ internal sealed class PendingList
 }
 
 /*
- * Requests are their own value-task sources: one object per request and no Task. Two sides may end one: the loop, and a caller's cancellation. The
- * first one wins. Continuations run on the thread pool, never on the loop; those that only write an answer also on a thread that helps it (BriefAnswers).
+ * A proposal in flight. Each request is its own value-task source, so it is one object and needs no Task. Either the
+ * loop or the caller's cancellation completes it, whichever comes first. Continuations never run within a turn. They
+ * run on the thread pool or, if they only write a reply, on a thread that has helped the loop (BriefAnswers).
  *
- * An object serves another request when its caller has taken the result, if by then nobody else can know it any more: the loop has ended it, NodeCore has
- * said that no queue refers to it (IsHeld), and its cancellation was unregistered before it began. In any other case it is left to the collector,
- * as it is if the caller never asks for the result. So no answer can reach the wrong caller, whoever is late.
+ * The object is reused once its caller has taken the result, but only if nothing else can refer to it: the loop has
+ * completed it, no queue of NodeCore holds it (IsHeld), and its cancellation callback was unregistered before it began.
+ * In any other case it is left to the garbage collector. A late result can therefore never reach the wrong caller.
  */
 internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueTaskSource<ProposeResult>, IThreadPoolWorkItem
 {
@@ -75,7 +76,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
 
     public ValueTask<ProposeResult> Task => new(this, _source.Version);
 
-    // When the loop has taken it: the turn's stamp.
+    // The timestamp of the turn in which the loop took the request; 0 until then.
     public long Taken { get; set; }
 
     public void Begin(ShardId shard, ReadOnlyMemory<byte> command, ProposalBuffers? buffers, CancellationToken token)
@@ -89,7 +90,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     public override void Complete(RequestOutcome outcome, ReadOnlySpan<byte> reply)
     {
         _guard.Pending.Remove(this);
-        // A node that has failed acknowledges nothing, not even what it finished in the same moment.
+        // A failed node acknowledges nothing, not even a command that completed at the moment of the failure.
         if (_guard.HasFailed && outcome == RequestOutcome.Done) { outcome = RequestOutcome.Unknown; }
         if (Interlocked.Exchange(ref _isEnded, 1) != 0) { return; }
         bool isUnregistered = !_isCancellable || _cancellation.Unregister();
@@ -99,7 +100,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
         End(new ProposeResult(outcome, outcome == RequestOutcome.Done ? Kept(reply) : default) { Times = _guard.Times.Of(Shard, Entry, outcome, _asked, Taken) });
     }
 
-    // After a cancellation the buffers are their owner's again.
+    // After a cancellation, the buffers belong to the caller again.
     public override bool AdmitsReply(int bytes) =>
         Volatile.Read(ref _isEnded) == 0 && _buffers?.AdmitsReply?.Invoke(bytes) != false;
 
@@ -117,7 +118,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
 
     public void Abandon(RequestOutcome outcome) => Complete(outcome, default);
 
-    // Refused before NodeCore saw it.
+    // Completes a request that NodeCore has never seen.
     public void Refuse(RequestOutcome outcome)
     {
         Order?.Break();
@@ -125,8 +126,9 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
         if (Interlocked.Exchange(ref _isEnded, 1) == 0) { End(new ProposeResult(outcome, default)); }
     }
 
-    // The object serves no other request: what has left may still know it.
-    // Ordered commands go one at a time, each after its predecessor was applied. Returns whether this one was.
+    // Forwards the command to another member, and returns whether it was applied. Ordered commands go one at a time,
+    // each after its predecessor was applied. This object is not reused, because the departed replica may still refer
+    // to it.
     private async Task<bool> GoOnAsync(
         Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>> elsewhere, OrphanedProposal command,
         Task<bool>? predecessor)
@@ -158,7 +160,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
         return _buffers.Reply.WrittenMemory;
     }
 
-    // The object is its own work item, which the pool would otherwise make one of.
+    // The request is its own work item, so the thread pool need not allocate one.
     private void End(in ProposeResult result)
     {
         _result = result;
@@ -170,7 +172,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
 
     ProposeResult IValueTaskSource<ProposeResult>.GetResult(short token)
     {
-        ProposeResult result = _source.GetResult(token); // Throws if it was asked for before.
+        ProposeResult result = _source.GetResult(token); // Throws if the result was already taken.
         if (!_isFree) { return result; }
         (Command, _buffers, _cancellation, _result, _isFree, _isEnded) = (default, null, default, default, false, 0);
         Order = null;
@@ -186,14 +188,15 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
         _source.OnCompleted(continuation, state, token, flags);
 }
 
-// As PendingProposal, for reads, which no queue refers to when they are completed. A view that nobody waits for any more is disposed here.
+// Like PendingProposal, for reads. No queue refers to a completed read. If the caller has cancelled, this class
+// disposes of the view.
 internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSource<ReadResult>, IThreadPoolWorkItem
 {
     private readonly LoopGuard _guard;
     private ManualResetValueTaskSourceCore<ReadResult> _source;
     private CancellationTokenRegistration _cancellation;
     private ReadResult _result;
-    private IInlineCaller? _caller; // Null unless he answers briefly.
+    private IInlineCaller? _caller; // Null unless the caller only writes a reply.
     private long _asked;
     private int _isEnded;
     private bool _isCancellable;
@@ -235,7 +238,7 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
 
     public void Abandon(RequestOutcome outcome) => Complete(outcome, null);
 
-    // Refused before NodeCore saw it.
+    // Completes a request that NodeCore has never seen.
     public void Refuse(RequestOutcome outcome)
     {
         _cancellation.Unregister();
@@ -256,7 +259,7 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
         else { ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true); }
     }
 
-    // Lets the disk begin with what the caller will look up.
+    // Starts the disk reads for the keys that the caller will look up.
     public void PrefetchFor() => _caller!.PrefetchFor(_result.View!);
 
     void IThreadPoolWorkItem.Execute() => _source.SetResult(_result);
@@ -278,11 +281,11 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
         _source.OnCompleted(continuation, state, token, flags);
 }
 
-// Requests that have ended and that nobody knows any more, for the next callers. Any thread.
+// A pool of reusable objects, such as completed requests to which nothing refers any more. Thread-safe.
 internal sealed class SpareRequests<T>
     where T : class
 {
-    private const int Most = 1024; // As many as wait at once on a busy node; a few hundred bytes each.
+    private const int Most = 1024; // As many as a busy node has in flight. Each takes a few hundred bytes.
 
     private readonly Lock _gate = new();
     private readonly Stack<T> _spare = [];
@@ -301,7 +304,7 @@ internal sealed class SpareRequests<T>
     }
 }
 
-// NodeCore completes it, at its end at the latest; a process whose loop has failed exits.
+// NodeCore completes this request, at the latest when it is closed. If a loop has failed, the process exits.
 internal sealed class PendingHandOver : HandOverRequest
 {
     private readonly TaskCompletionSource<bool> _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -311,13 +314,13 @@ internal sealed class PendingHandOver : HandOverRequest
     public override void Complete(bool isDone) => _done.TrySetResult(isDone);
 }
 
-// What requests must know of their node.
+// The state of a loop that its requests need.
 internal sealed class LoopGuard
 {
     private volatile bool _hasFailed;
     private Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? _elsewhere;
 
-    // Requests that NodeCore has. Loop only.
+    // The requests that NodeCore has not completed yet. Loop only.
     public PendingList Pending { get; } = new();
 
     public TurnTimes Times { get; } = new();
@@ -328,14 +331,14 @@ internal sealed class LoopGuard
 
     public ReadGroups ReadGroups { get; init; } = new(static group => ThreadPool.UnsafeQueueUserWorkItem(group, preferLocal: false));
 
-    // Brings commands to other members. Set by doors, from any thread.
+    // Forwards commands to other members. The doors set it, from any thread.
     public Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? Elsewhere
     {
         get => Volatile.Read(ref _elsewhere);
         set => Volatile.Write(ref _elsewhere, value);
     }
 
-    // Set once, from any thread.
+    // Any thread may set it. It never becomes false again.
     public bool HasFailed
     {
         get => _hasFailed;

@@ -13,7 +13,7 @@ internal static class ProposalBurst
     private static List<PendingProposal>? _held;
 
     [ThreadStatic]
-    private static Inbox? _inbox; // Of the held proposals. Null if there are none.
+    private static Inbox? _inbox; // The destination of the held proposals. Null if there are none.
 
     /// <summary>True if this thread is between <see cref="Begin"/> and <see cref="End"/>.</summary>
     public static bool IsOpen => _isOpen;
@@ -28,12 +28,16 @@ internal static class ProposalBurst
         Post();
     }
 
-    /// <summary>Returns false if the caller must post the proposal itself. It then overtakes no held one.</summary>
+    /// <summary>
+    /// Holds a proposal until the end of the pass. Returns false if the caller must post it instead, which never
+    /// overtakes a held proposal.
+    /// </summary>
     public static bool TryHold(NodeLoop loop, PendingProposal proposal)
     {
         if (!_isOpen) { return false; }
 
-        // Data loops have DoorThread.TryDefer. A refusal must break an order before its next command is proposed.
+        // Data loops use DoorThread.TryDefer instead. An ordered proposal is not held, because its refusal must break
+        // the order before the next command is proposed.
         bool mayHold = loop.Index == 0 && proposal.Order is null;
         if (!mayHold || _inbox != loop.Inbox) { Post(); }
 

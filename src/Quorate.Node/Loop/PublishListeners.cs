@@ -3,7 +3,10 @@ using Quorate.Core;
 
 namespace Quorate.Node.Loop;
 
-/// <summary>Who wants to know that a shard shows more than before. Any thread adds and removes, the loop tells.</summary>
+/// <summary>
+/// The callbacks to run when a shard publishes new state. Any thread may add or remove one, and the shard's loop calls
+/// them.
+/// </summary>
 internal sealed class PublishListeners
 {
     private ImmutableDictionary<ShardId, ImmutableArray<Listener>> _listeners = ImmutableDictionary<ShardId, ImmutableArray<Listener>>.Empty;

@@ -1,12 +1,13 @@
 namespace Quorate.Node.Loop;
 
 /*
- * Reads that go on together while much has to be read from the disk. A thread of the pool takes what has ended until it begins: it lets the disk begin with all they look up, and
- * then answers one after the other. If each had a thread of its own, each would wait for the disk by itself, and to wake a thread costs more than the disk's work.
+ * Batches the continuations of reads while many reads go to the disk. One pool thread takes the reads that have
+ * completed by the time it starts, prefetches all their blocks, and then answers them one after another. With one
+ * thread per read, each would wait for the disk separately, and waking a thread costs more than the disk's work.
  */
 internal sealed class ReadGroups(Action<IThreadPoolWorkItem> run)
 {
-    private const int MostReads = 8; // 4 and 16 were as fast.
+    private const int MostReads = 8; // Groups of 4 and 16 were equally fast.
 
     private readonly SpareRequests<Group> _spare = new();
     private readonly Lock _gate = new();
@@ -43,7 +44,7 @@ internal sealed class ReadGroups(Action<IThreadPoolWorkItem> run)
                 foreach (PendingRead read in Reads) { read.PrefetchFor(); }
             }
 
-            // Each may serve another request as soon as it was executed.
+            // A request object may be reused as soon as it has been executed.
             foreach (PendingRead read in Reads) { ((IThreadPoolWorkItem)read).Execute(); }
             Reads.Clear();
             groups._spare.Give(this);

@@ -2,12 +2,12 @@ using Quorate.Core;
 
 namespace Quorate.Node.Loop;
 
-// How long it takes to each peer and back. The kernel knows it at any time, so it costs nothing until somebody asks.
+// The round-trip times to each peer. The kernel measures them anyway, so they cost nothing until they are sampled.
 internal sealed class RoundTrips
 {
-    private readonly Dictionary<NodeId, LatencyCounter> _peers = []; // Its own lock.
+    private readonly Dictionary<NodeId, LatencyCounter> _peers = []; // Also serves as the lock.
 
-    // Adds what is so now, null if no connection stands, and gives all so far.
+    // Adds a sample, which is null without a connection, and returns the summary of all samples.
     public LatencySummary Look(NodeId peer, TimeSpan? now)
     {
         lock (_peers)

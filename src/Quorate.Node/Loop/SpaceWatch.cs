@@ -7,10 +7,10 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /*
- * Looks how many bytes and inodes the disk has left, once a second and as the log grows.
- * Below the reserve commands are refused, so that the log can still end
- * segments and flushes can still finish; a quarter more than the reserve is needed to go back, so that it does not flap.
- * The keyspace `default` may use half of the reserve, so it outlasts a keyspace that fills the disk.
+ * Measures the disk's free bytes and inodes, once a second and as the log grows. Below the reserve, commands are
+ * refused, so that the log can still close segments and flushes can still finish. They are accepted again at a quarter
+ * above the reserve, so that the state does not flap. The keyspace `default` may use half of the reserve, so it
+ * outlasts a keyspace that fills the disk.
  */
 internal sealed class SpaceWatch : IDisposable
 {
@@ -29,7 +29,7 @@ internal sealed class SpaceWatch : IDisposable
     private long _usableBytes = -1;
     private long _freeInodes = -1;
     private long _filesBeforeLook;
-    private long _writtenBytes; // To the log, since the last look that it has caused.
+    private long _writtenBytes; // Written to the log since the last measurement that the log triggered.
     private long _admittedBytes; // The same for the files of volumes.
     private volatile bool _isDisposed;
     private volatile bool _isNearlyFull;
@@ -56,12 +56,12 @@ internal sealed class SpaceWatch : IDisposable
     // The value that this member reports to the others. It is negative if unknown.
     public long UsableBytes => Volatile.Read(ref _usableBytes);
 
-    // Negative: the file system has no such limit.
+    // Negative if the file system has no inode limit.
     public long FreeInodes => Volatile.Read(ref _freeInodes);
 
     public long FreeBytes => Volatile.Read(ref _freeBytes);
 
-    // 0: not known.
+    // 0 if unknown.
     public long TotalBytes => Volatile.Read(ref _totalBytes);
 
     private long BytesPerLook => Math.Max(MinBytesPerLook, (FreeBytes - _reserve) / 8);
@@ -72,7 +72,8 @@ internal sealed class SpaceWatch : IDisposable
         _timer = supervisor.Every("space-watch", period, Look);
     }
 
-    // A fast writer fills the reserve of a small disk in less than a period. One thread at a time calls this.
+    // A fast writer can fill the reserve of a small disk between two periodic measurements. Only one thread at a time
+    // calls this.
     public void NoteWritten(long bytes)
     {
         _writtenBytes += bytes;
@@ -84,14 +85,14 @@ internal sealed class SpaceWatch : IDisposable
     public void LookSoon() =>
         ThreadPool.UnsafeQueueUserWorkItem(static watch => watch.Look(), this, preferLocal: false);
 
-    // True if a file beside the log may be created. Any thread that may wait for the disk.
+    // Returns true if a volume may create a file. It may wait for the disk. Thread-safe.
     public bool AdmitsFile()
     {
         if (Interlocked.Decrement(ref _filesBeforeLook) < 0) { Look(); }
         return !_isNearlyFull;
     }
 
-    // True if a write beside the log may go ahead. Any thread that may wait for the disk.
+    // Returns true if a volume may write this many bytes. It may wait for the disk. Thread-safe.
     public bool Admits(long bytes)
     {
         if (Interlocked.Add(ref _admittedBytes, bytes) >= BytesPerLook)
@@ -105,10 +106,10 @@ internal sealed class SpaceWatch : IDisposable
 
     public void Look()
     {
-        if (!_gate.TryEnter()) { return; } // A disk that hangs must not gather threads.
+        if (!_gate.TryEnter()) { return; } // Threads must not pile up behind a hanging disk.
         try
         {
-            if (_isDisposed) { return; } // A look may create the reserve file.
+            if (_isDisposed) { return; } // A measurement could create the reserve file again.
             DiskSpace space = _measure();
             Volatile.Write(ref _freeBytes, space.FreeBytes);
             Volatile.Write(ref _totalBytes, space.TotalBytes);
@@ -132,7 +133,7 @@ internal sealed class SpaceWatch : IDisposable
             if (isNearlyFull == _isNearlyFull) { return; }
 
             _isNearlyFull = isNearlyFull;
-            _changed(isNearlyFull); // First: whoever reads the line may act on it at once.
+            _changed(isNearlyFull); // This precedes the log line, because an operator may act on that line at once.
             _log.Write(
                 isNearlyFull ? LogSeverity.Error : LogSeverity.Info, isNearlyFull ? "disk-nearly-full" : "disk-has-room",
                 new LogField("free-bytes", space.FreeBytes), new LogField("reserve-bytes", reserve),
@@ -158,7 +159,8 @@ internal sealed class SpaceWatch : IDisposable
     {
         _isDisposed = true;
         _timer?.Dispose();
-        if (_gate.TryEnter(TimeSpan.FromSeconds(1))) { _gate.Exit(); } // Waits for a look, unless the disk hangs.
+        // Waits for a running measurement, unless the disk hangs.
+        if (_gate.TryEnter(TimeSpan.FromSeconds(1))) { _gate.Exit(); }
     }
 
     private static long Threshold(long reserve, bool isBelow) => isBelow ? reserve + (reserve / 4) : reserve;

@@ -7,22 +7,24 @@ using Quorate.Storage.Wal;
 namespace Quorate.Node.Loop;
 
 /*
- * Writes and syncs the log on a thread of its own. It takes the next batches of the LogQueue, writes them, and syncs
- * once. The loops build the next batches meanwhile, so batching follows from the load and needs no timer. While this
- * thread sleeps, a door's thread that brings a write may do its work (DoorThread). The lock admits one of them.
+ * Writes and syncs the log on its own thread, with group commit: it takes the next batches of the LogQueue, writes
+ * them, and syncs once. The loops build further batches meanwhile, so batching follows from the load and needs no
+ * timer. While this thread sleeps, a door's thread that brings a write may do its work (DoorThread). Only one thread at
+ * a time has that right, which is granted under the lock.
  *
- * A failed write or sync is final. The kernel may have dropped the pages and forgotten the error, so a second sync that
- * "succeeds" would prove nothing (Rebello et al., "Can Applications Recover from fsync Failures?", 2020).
+ * A failed write or fsync is fatal. The kernel may have dropped the pages and forgotten the error, so a second fsync
+ * that succeeds would prove nothing (Rebello et al., "Can Applications Recover from fsync Failures?", 2020).
  */
 internal sealed class SyncThread
 {
-    private static readonly TimeSpan FullDiskPause = TimeSpan.FromMilliseconds(20); // Between attempts at a segment.
+    // The pause between two attempts to create a segment on a full disk.
+    private static readonly TimeSpan FullDiskPause = TimeSpan.FromMilliseconds(20);
 
     private static readonly TimeSpan QuickSync = TimeSpan.FromMilliseconds(0.5);
 
     private static readonly TimeSpan ShrinkPeriod = TimeSpan.FromSeconds(15); // See WriteAheadLog.EndPeriod.
 
-    private const int MostTurnsElsewhere = 16; // Then a door's thread is the clients' again.
+    private const int MostTurnsElsewhere = 16; // After that, a door's thread returns to its clients.
 
     private const int SyncsPerSample = 7;
 
@@ -36,10 +38,10 @@ internal sealed class SyncThread
     private readonly LogQueue _waiting;
     private readonly List<LogBatch> _taken = new(8);
     private bool _sleeps;
-    private bool _isDoneElsewhere; // By a door's thread.
+    private bool _isDoneElsewhere; // A door's thread has the right to write the log, so the sync thread must not.
     private bool _isStopping;
-    private bool _mustPrepare = true; // Even if no batch arrives.
-    private long _foundFull; // When no segment did fit; 0 if the last attempt has succeeded.
+    private bool _mustPrepare = true; // The next segment must be prepared even if no batch arrives.
+    private long _foundFull; // When a segment last failed for lack of space; 0 if the last attempt succeeded.
     private Thread? _job;
     private long _syncs;
     private long _cpuTicks;
@@ -66,7 +68,7 @@ internal sealed class SyncThread
         get { lock (_gate) { return (_waiting.Count, _waiting.Bytes); } }
     }
 
-    /// <summary>An estimate from a sample of the writes and fsyncs, whichever thread has run them.</summary>
+    /// <summary>The CPU time of the log's writes and fsyncs, estimated from a sample on any thread.</summary>
     public TimeSpan CpuTime => new(Volatile.Read(ref _cpuTicks));
 
     private bool IsPeriodOver => Stopwatch.GetElapsedTime(_periodBegan) >= ShrinkPeriod;
@@ -90,7 +92,8 @@ internal sealed class SyncThread
         }
     }
 
-    // Ends after what waits is durable. False if it still works when the time is up: the log must not be closed then.
+    // Ends the thread once the waiting batches are durable. Returns false if it still runs after the timeout, in which
+    // case the log must not be closed.
     public bool Stop(TimeSpan timeout)
     {
         lock (_gate)
@@ -102,7 +105,7 @@ internal sealed class SyncThread
         return _thread.Join(timeout) && _job?.Join(timeout) != false;
     }
 
-    // Who has promised to do it must wait for something else first.
+    // Returns the work to the sync thread, because the door's thread that claimed it must wait for something else.
     public void TakeBack()
     {
         lock (_gate)
@@ -112,10 +115,13 @@ internal sealed class SyncThread
         }
     }
 
-    // In the sleeping thread's place: what TryOwe has promised, and what comes meanwhile, for a while.
+    // Writes and syncs the log on a door's thread, which has claimed the work with DoorThread.TryOwe. It also handles
+    // the batches that arrive meanwhile, for a limited number of rounds.
     public void SyncHere()
     {
-        if (_lastSync > QuickSync) { DoorThread.WillWait(); } // Else the clients that come meanwhile are served sooner, and together, by this thread.
+        // After a quick fsync, this thread serves the clients that arrived meanwhile sooner than another, and as one
+        // batch.
+        if (_lastSync > QuickSync) { DoorThread.WillWait(); }
         for (int turn = 1; ; turn++)
         {
             lock (_gate) { _waiting.Take(_taken); }
@@ -170,14 +176,14 @@ internal sealed class SyncThread
         }
     }
 
-    // Whatever it was, nobody can say what is durable now, and nothing more is written.
+    // After any failure, it is unknown which writes are durable, so nothing more is written.
     private void Fail(Exception e)
     {
         _hasFailed = true;
         _failed(e);
     }
 
-    // The log has one job at a time. The job threads could all be busy with long compactions.
+    // The log runs one job at a time. It gets a new thread, because all job threads may be busy with long compactions.
     private void StartJob(SegmentJob job)
     {
         _job = new Thread(RunJob) { IsBackground = true, Name = "quorate-segment" };
@@ -216,7 +222,7 @@ internal sealed class SyncThread
         }
         catch (DiskException e) when (e.Fault == DiskFault.Full)
         {
-            // The log is whole and has room yet; the watch of free space has refused new writes long before.
+            // The log is intact and still has room. SpaceWatch began to refuse new writes long before this.
             _foundFull = Stopwatch.GetTimestamp();
         }
         catch (Exception e)

@@ -3,13 +3,13 @@ using System.Diagnostics;
 namespace Quorate.Node.Loop;
 
 /*
- * Turns monotonic time into ticks. After a pause (a stopped process, a starved machine) at most a few ticks are made up
- * for and the rest is skipped: otherwise a node would wake up, see a thousand ticks of silence before the messages that wait
- * in its sockets, and start an election that nobody needs.
+ * Converts monotonic time into ticks. After a pause, such as a suspended process or an overloaded machine, only a few
+ * ticks are made up and the rest are skipped. Otherwise the node would see its election timeout pass before it read the
+ * messages in its sockets, and would start a needless election.
  */
 internal sealed class TickClock
 {
-    // A tenth of a second at the default tick: far less than an election timeout.
+    // The maximum number of missed ticks that are made up. By default that is 100 ms, far below an election timeout.
     public const int MostAtOnce = 10;
 
     private readonly long _period;
@@ -30,8 +30,8 @@ internal sealed class TickClock
     // True if the loop's current sleep may last beyond the next tick.
     public bool IsPostponed => _postponed > 0;
 
-    // Milliseconds until the next tick, or a later one if some may be postponed.
-    // Rounding down would wake the loop twice.
+    // Returns the milliseconds until the next tick, or until a later one if ticks may be postponed. It rounds up,
+    // because the loop would otherwise wake twice.
     public int MillisecondsLeft(int postponable = 0)
     {
         _postponed = Math.Min(postponable, MostAtOnce - 1);
@@ -39,7 +39,7 @@ internal sealed class TickClock
         return left <= 0 ? 0 : (int)(((left * 1000) + Stopwatch.Frequency - 1) / Stopwatch.Frequency);
     }
 
-    // How many ticks are due now.
+    // Returns the number of ticks to run now, and skips any further ones that are due.
     public int TakeDue()
     {
         long late = _now() - _next;

@@ -5,8 +5,8 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /*
- * Looks at the clock once for each turn, and once for all requests that end together, so that a slow one can tell where its time went (RequestTimes) while the others pay next to
- * nothing. Loop only.
+ * Provides the timings of slow requests (RequestTimes) at almost no cost to the others. It reads the clock once per
+ * turn, and once for all requests that complete together. Loop only.
  */
 internal sealed class TurnTimes
 {
@@ -15,12 +15,12 @@ internal sealed class TurnTimes
 
     public long Turn { get; private set; }
 
-    // Of quick requests too: somebody traces them. Any thread.
+    // True if fast requests get timings too, as tracing needs. Any thread.
     public bool TellsAll { get; set; }
 
     public void BeginTurn() => (Turn, _done) = (Stopwatch.GetTimestamp(), 0);
 
-    // Requests that end from now on do so later.
+    // Requests that complete after new state was published get a new timestamp.
     public void Published() => _done = 0;
 
     public void Progressed(ShardId shard, LogIndex last, LogIndex durable, LogIndex commit)
@@ -34,7 +34,7 @@ internal sealed class TurnTimes
         if (_groups.TryGetValue(shard, out EntryTimes? group)) { group.Applied(Done, index); }
     }
 
-    // From the first question on a group remembers more of its entries.
+    // Returns the timestamps of an entry. From the first call on, the shard remembers more of its entries.
     public EntryMoments Look(ShardId shard, LogIndex entry)
     {
         if (!_groups.TryGetValue(shard, out EntryTimes? group)) { return default; }
@@ -43,10 +43,10 @@ internal sealed class TurnTimes
         return new(stamps.Logged, stamps.Synced, stamps.Agreed, stamps.Applied);
     }
 
-    // The group is not here any more.
+    // The shard's replica has left this node.
     public void Forget(ShardId shard) => _groups.Remove(shard);
 
-    // Null if it was quick and went well, and nobody traces.
+    // Returns null if the request succeeded quickly and tracing is off.
     public RequestTimes? Of(ShardId shard, LogIndex entry, RequestOutcome outcome, long asked, long taken) =>
         Done - asked < RequestTimes.SlowStamps && outcome == RequestOutcome.Done && !TellsAll ? null : Make(shard, entry, outcome, asked, taken);
 
@@ -60,7 +60,7 @@ internal sealed class TurnTimes
         EntryTimes.Stamps stamps = _groups.GetValueOrDefault(shard)?.Of(entry) ?? default;
         long logged = Math.Clamp(stamps.Logged, taken, done);
         long agreed = stamps.Agreed == 0 ? done : Math.Clamp(stamps.Agreed, logged, done);
-        // If the others were quicker than this disk, nobody has waited for it.
+        // If a quorum committed the entry before the local fsync ended, the request did not wait for that fsync.
         long synced = stamps.Synced > 0 && stamps.Synced <= agreed ? Math.Max(stamps.Synced, logged) : logged;
         return new(entry, asked, taken, logged, synced, agreed, done);
     }

@@ -5,27 +5,32 @@ using Quorate.Core;
 namespace Quorate.Node.Peers;
 
 /// <summary>
-/// Connections beside the links, by which a node asks others for what its clients want and it does not hold. Whoever asks connects. What is said on them is the doors' matter.
+/// Connections, separate from the links, on which a node forwards requests for shards that it does not hold. The
+/// forwarding node dials. The doors define the protocol on them.
 /// </summary>
 public interface ICallConnections
 {
-    /// <summary>The other members, as far as this node knows; those that are connected first.</summary>
+    /// <summary>The other members that this node knows, starting with the connected ones.</summary>
     ImmutableArray<NodeId> Peers { get; }
 
-    /// <summary>Takes the connections that others make; null: they are told that nobody serves them here.</summary>
+    /// <summary>The handler for incoming connections. While it is null, the handshake declines them.</summary>
     Action<CallConnection>? Taker { set; }
 
-    /// <summary>Connects to a member. Blocks, for no longer than a handshake takes at each of its addresses.</summary>
-    /// <returns>Null: it cannot be reached now, or serves no calls, as releases that do not know them.</returns>
+    /// <summary>
+    /// Connects to a member. It blocks for at most one handshake timeout for each of the member's addresses.
+    /// </summary>
+    /// <returns>Null if the member is unreachable or serves no such connections, as in older releases.</returns>
     CallConnection? Connect(NodeId peer);
 }
 
-/// <summary>One such connection, after its handshake; the receiver's to close. Whoever was called speaks first.</summary>
-/// <param name="Peer">Who is at the other end.</param>
-/// <param name="Socket">Connected.</param>
-/// <param name="Stream">Over the socket, which it owns: TLS, or plain.</param>
+/// <summary>
+/// A connection for calls, after its handshake. Its recipient must close it. The accepting side sends first.
+/// </summary>
+/// <param name="Peer">The member at the other end.</param>
+/// <param name="Socket">The connected socket.</param>
+/// <param name="Stream">The TLS or plaintext stream, which owns the socket.</param>
 public sealed record CallConnection(NodeId Peer, Socket Socket, Stream Stream)
 {
-    /// <summary>What is sent on the socket is read as it is.</summary>
+    /// <summary>True if there is no TLS, so the socket may be used directly.</summary>
     public bool IsPlain => Stream is NetworkStream;
 }

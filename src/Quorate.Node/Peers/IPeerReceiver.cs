@@ -2,18 +2,18 @@ using Quorate.Core;
 
 namespace Quorate.Node.Peers;
 
-// What the links tell the node. Any thread; must be quick.
+// Receives the events of the links. Any thread may call it, and the calls must return quickly.
 internal interface IPeerReceiver
 {
-    // True while the node handles nothing. It must then not seem alive to its peers.
+    // True while a loop is stalled. The node must then not appear alive to its peers.
     bool IsStalled => false;
 
-    // A frame of a peer whose identity is checked. The receiver calls link.Release(frame.Length) once it is dealt with.
+    // Delivers a frame from an identified peer. The receiver releases its bytes with link.Release once it is handled.
     void Received(PeerLink link, PeerConnection connection, ReadOnlyMemory<byte> frame);
 
-    // What was sent last may be lost.
+    // Reports that the latest frames for this peer may be lost.
     void Disconnected(NodeId peer);
 
-    // A thread of the links met a bug of ours and ended.
+    // Reports that a link's thread has ended with an unexpected exception.
     void Failed(Exception bug);
 }

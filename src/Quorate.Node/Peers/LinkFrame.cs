@@ -3,13 +3,13 @@ using Quorate.Core;
 
 namespace Quorate.Node.Peers;
 
-// What a frame is. The low four bits of the kind byte; the high four are the version of this format.
+// The type of a frame, in the low four bits of its kind byte. The high four bits are the format's version.
 internal enum LinkFrameKind : byte
 {
     // A frame of NodeCore, opaque here.
     Node = 1,
 
-    // Says only that the sender lives.
+    // Only shows that the sender is alive.
     Ping = 2,
 
     Hello = 3,
@@ -17,19 +17,20 @@ internal enum LinkFrameKind : byte
     Confirm = 5,
     Refusal = 6,
 
-    // 7 was what a node told of itself.
+    // Kind 7 is retired and must not be reused.
 
-    // In place of a hello: somebody asks, and the connection ends with the answer. Opaque here.
+    // A question replaces the hello, and the connection ends after the answer, unless it is for calls (PeerHandshake).
     Question = 8,
     Answer = 9,
 }
 
-// The other side does not speak our protocol, or not correctly. Never a reason to stop: the connection is closed.
+// The other side has violated the peer protocol. This closes the connection, and never stops the node.
 internal sealed class PeerProtocolException(string defect) : IOException(defect);
 
-// One frame: length u32 | crc32c of the length u32 | crc32c u32 | version and kind u8 | payload. Little-endian. The length counts
-// what follows the second crc, which covers the length and what follows it. The length has a crc of its own because a reader waits
-// for what it announces: one damaged bit of it would make a link that carries little deaf for hours, while it seems alive.
+// A frame is: length u32 | crc32c of the length u32 | crc32c u32 | version and kind u8 | payload, in little-endian
+// order. The length counts the bytes after the second CRC, which covers the length and those bytes. The length has its
+// own CRC because a reader waits for that many bytes. One flipped bit could otherwise block a quiet link for hours,
+// while it appears alive.
 internal static class LinkFrame
 {
     public const int HeaderBytes = 13;
@@ -38,7 +39,7 @@ internal static class LinkFrame
     private const int CheckedOffset = 12;
     private const byte Version = 2;
 
-    // The crcs are left for Seal, which the writer thread calls: the loop only copies.
+    // This only copies. Seal computes the CRCs later, on the thread that writes the frame.
     public static void Append(ByteWriter to, LinkFrameKind kind, ReadOnlySpan<byte> payload)
     {
         to.U32((uint)payload.Length + 1);
@@ -70,7 +71,7 @@ internal static class LinkFrame
         }
     }
 
-    // A length is only a claim, so it is bounded and checked before anything is allocated or waited for.
+    // The length is untrusted, so it is validated before the reader allocates or waits for anything.
     public static int CheckLength(ReadOnlySpan<byte> header, int maxPayload)
     {
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(header);
@@ -84,7 +85,7 @@ internal static class LinkFrame
             : throw new PeerProtocolException("the checksum of a frame's length does not match");
     }
 
-    // What a header says, unchecked.
+    // True if the header claims this kind. The checksums are not verified.
     public static bool IsOf(ReadOnlySpan<byte> header, LinkFrameKind kind) => header[CheckedOffset] == ((Version << 4) | (byte)kind);
 
     public static LinkFrameKind Check(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload)
@@ -102,20 +103,20 @@ internal static class LinkFrame
     }
 }
 
-// Reads frames from a stream, blocking. A payload is the caller's to keep: entries of the log live on in it.
+// Reads frames from a blocking stream. The caller may keep a payload, because log entries go on referring to it.
 internal sealed class LinkFrameReader(Stream stream)
 {
-    // Small frames come many at a time out of one read; large ones are read straight into their own array.
+    // One read into this buffer yields many small frames. Large frames are read directly into their own arrays.
     private readonly byte[] _buffer = new byte[64 * 1024];
     private int _start;
     private int _end;
 
     public long BytesRead { get; private set; }
 
-    // More has come already, at least in part.
+    // True if at least a part of the next frame is already buffered.
     public bool HasMore => _end > _start;
 
-    // The next frame, or false if the other side closed the connection between two frames.
+    // Reads the next frame. Returns false if the other side closed the connection between two frames.
     public bool TryRead(int maxPayload, out LinkFrameKind kind, out ReadOnlyMemory<byte> payload)
     {
         kind = default;
@@ -131,7 +132,7 @@ internal sealed class LinkFrameReader(Stream stream)
         return true;
     }
 
-    // Exactly this many raw bytes; what stands before the first frame of a connection.
+    // Fills the span with unframed bytes, such as the magic number before a connection's first frame.
     public void ReadRaw(Span<byte> bytes)
     {
         Fill(bytes.Length, mayEnd: false);
@@ -141,7 +142,7 @@ internal sealed class LinkFrameReader(Stream stream)
 
     private byte[] ReadPayload(int length)
     {
-        // Memory follows the bytes that came, not the number that was announced.
+        // The array grows with the bytes that arrive, so a false length cannot force a large allocation.
         byte[] bytes = ByteArrays.AllocateUninitialized(Math.Min(length, _buffer.Length));
         int filled = 0;
         while (filled < length)

@@ -3,7 +3,7 @@ using Quorate.Node.Sockets;
 
 namespace Quorate.Node.Peers;
 
-// One TCP connection after its handshake, or during it. Closed once, by whoever notices first.
+// One TCP connection to a peer, during or after its handshake. Any thread may close it, and only the first has effect.
 internal sealed class PeerConnection : IDisposable
 {
     private readonly Socket _socket;
@@ -11,7 +11,7 @@ internal sealed class PeerConnection : IDisposable
     private int _isClosed;
     private long _lastHeard = Environment.TickCount64;
 
-    // The deadline is for connecting and the handshake as a whole: a side that sends a byte a second must not extend it.
+    // The deadline covers connecting and the whole handshake, so a peer that sends one byte a second cannot extend it.
     public PeerConnection(Socket socket, TimeSpan deadline)
     {
         _socket = socket;
@@ -27,22 +27,22 @@ internal sealed class PeerConnection : IDisposable
 
     public LinkFrameReader Reader { get; private set; } = new(Stream.Null);
 
-    // The run of the process at the other end.
+    // Identifies the run of the process at the other end.
     public ulong Incarnation { get; set; }
 
     public bool IsClosed => Volatile.Read(ref _isClosed) != 0;
 
     public bool CanSendWithoutWaiting => Stream is NetworkStream && Platform.HasEpoll;
 
-    // Set once the loop found a malformed frame: whatever else waits from this connection is not looked at.
+    // Set once a loop has found a malformed frame. The connection's remaining frames are then discarded.
     public bool IsPoisoned { get; set; }
 
-    // For NodeCore.LoopsFor, on the thread of the reader.
+    // State for NodeCore.LoopsFor. Only the reader's thread uses it.
     public long HeardAt { get; set; } = -1;
 
     public long MillisecondsSilent => Environment.TickCount64 - Volatile.Read(ref _lastHeard);
 
-    // As the kernel measures it for what it sends; null where it does not tell.
+    // The kernel's estimate of the round-trip time; null if it is not available.
     public TimeSpan? RoundTrip
     {
         get
@@ -60,7 +60,7 @@ internal sealed class PeerConnection : IDisposable
             }
             catch (Exception e) when (PeerErrors.IsConnectionError(e))
             {
-                return null; // It is gone.
+                return null; // The connection is closed.
             }
         }
     }
@@ -71,10 +71,10 @@ internal sealed class PeerConnection : IDisposable
         Reader = new LinkFrameReader(stream);
     }
 
-    // For log lines; once connected.
+    // Records the remote address for log messages. The socket must be connected.
     public void LearnRemote() => Remote = _socket.RemoteEndPoint?.ToString() ?? "?";
 
-    // The handshake is done: from here on silence, not total time, ends the connection.
+    // Ends the handshake, and replaces its deadline with an idle timeout.
     public void Establish(TimeSpan idle)
     {
         _deadline.Dispose();
@@ -100,7 +100,8 @@ internal sealed class PeerConnection : IDisposable
 
     public void Heard() => Volatile.Write(ref _lastHeard, Environment.TickCount64);
 
-    // How many of these bytes a plain socket takes now. It may be none: it is full, TLS, or broken, which a write will tell.
+    // Returns how many of these bytes the socket accepts without blocking. That is 0 if it is full, uses TLS, or is
+    // broken. A later blocking write reports any error.
     public int SendWithoutWaiting(ReadOnlySpan<byte> bytes)
     {
         if (!CanSendWithoutWaiting) { return 0; }
@@ -108,24 +109,26 @@ internal sealed class PeerConnection : IDisposable
         catch (ObjectDisposedException) { return 0; }
     }
 
-    // The other side reads what was sent and then sees the end; reading goes on here.
+    // Half-closes the connection. The peer reads what was sent and then the end of the stream, and this side can still
+    // read.
     public void EndSending()
     {
         try { _socket.Shutdown(SocketShutdown.Send); }
         catch (Exception e) when (PeerErrors.IsConnectionError(e))
         {
-            // It is gone already, which is what was wanted.
+            // The connection has already ended.
         }
     }
 
-    // After a handshake: socket and stream are somebody else's from now on. False: its time was up, and it is closed.
+    // Passes ownership of the socket and the stream to the caller, after the handshake. Returns false if the connection
+    // is already closed, as after its deadline.
     public bool TryGiveAway()
     {
         _deadline.Dispose();
         return Interlocked.Exchange(ref _isClosed, 1) == 0;
     }
 
-    // Wakes a thread that blocks in a read or write of it.
+    // Also wakes any thread that is blocked in a read or write.
     public void Close()
     {
         if (Interlocked.Exchange(ref _isClosed, 1) != 0) { return; }

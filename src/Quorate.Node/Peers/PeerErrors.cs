@@ -3,7 +3,7 @@ using System.Security.Authentication;
 
 namespace Quorate.Node.Peers;
 
-// What a connection can throw at the thread that uses it. Anything else is a bug.
+// Classifies and describes the exceptions that a connection can throw. Any other exception is a bug.
 internal static class PeerErrors
 {
     public static bool IsConnectionError(Exception failure) =>

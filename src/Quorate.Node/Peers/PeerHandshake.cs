@@ -4,7 +4,7 @@ using Quorate.Core;
 
 namespace Quorate.Node.Peers;
 
-// Why a node refuses another's connection. The numbers are sent; they never change.
+// The reason why a node refuses a connection. These numbers are on the wire, so they must never change.
 internal enum PeerRefusal : byte
 {
     Version = 1,
@@ -15,20 +15,20 @@ internal enum PeerRefusal : byte
     WrongDirection = 6,
     DuplicateNode = 7,
 
-    // The only one that is sent in the clear by a node that speaks TLS.
+    // The only refusal that a node with TLS sends in plaintext.
     TlsRequired = 8,
 
-    // The caller's certificate is valid, but not the one of the member it says it is.
+    // The dialer's certificate is valid, but not for the member that it claims to be.
     Certificate = 9,
 }
 
-// The other side told us why it will not talk to us.
+// One side has refused the connection, for the given reason.
 internal sealed class PeerRefusedException(PeerRefusal reason, string detail) : IOException(detail)
 {
     public PeerRefusal Reason { get; } = reason;
 }
 
-// What a connection carries. The numbers are sent; they never change.
+// What a connection carries. These numbers are on the wire, so they must never change.
 internal enum PeerPurpose : byte
 {
     Link = 0,
@@ -36,44 +36,50 @@ internal enum PeerPurpose : byte
     Bulk = 2,
 }
 
-// Who has called, and for what.
+// The dialer's identity, and the purpose of its connection.
 internal readonly record struct PeerCaller(PeerIdentity Identity, PeerPurpose Purpose);
 
-// Who is at each end of a connection. An incarnation is one run of a process: it tells a restart, or a second process that
-// was given the same id, from a second connection of the same process.
+// The identity of one end of a connection. An incarnation is one run of a process. It distinguishes a restart, or a
+// second process with the same node id, from a second connection of the same process.
 internal readonly record struct PeerIdentity(ClusterId Cluster, NodeId Node, ulong Incarnation)
 {
     public static PeerIdentity New(ClusterId cluster, NodeId node) => new(cluster, node, PeerHandshake.NewNonce());
 }
 
 /*
- * Dialer: "QRPL", Hello(version, cluster, from, to, incarnation, nonce).
- * Acceptor: "QRPL", then Welcome(the same fields, and the dialer's nonce again) or Refusal(reason, text).
- * Dialer: Confirm(the acceptor's nonce again). Only then does the acceptor take frames, so that a recorded session, or what
- * is left of an old connection, cannot be played to it. None of this is authentication: that is mutual TLS's task (PeerTls).
+ * The handshake has three steps:
  *
- * A connection for calls begins with a Question instead, ForCalls and the same fields, and the welcome is its Answer: a release that
- * does not know such connections answers with nothing, as to any question that it does not know.
+ * 1. The dialer sends "QRPL" and Hello(version, cluster, from, to, incarnation, nonce).
+ * 2. The acceptor sends "QRPL" and Welcome(the same fields, the dialer's nonce), or Refusal(reason, text).
+ * 3. The dialer sends Confirm(the acceptor's nonce).
+ *
+ * Only then does the acceptor take frames, so a recorded session or the remains of an old connection cannot be
+ * replayed. None of this is authentication, which only mutual TLS provides (PeerTls).
+ *
+ * A connection for calls begins with a Question instead, which has ForCalls, the purpose and the fields of a Hello. The
+ * Answer then carries the Welcome. A release without such connections sends an empty answer, as to any unknown
+ * question.
  */
 internal static class PeerHandshake
 {
     public const int MaxPayload = 512;
     private const ushort Version = 1;
-    private const byte ForCalls = 0x43; // The kind of the question. The purpose follows it.
+    // The first byte of a question that opens a connection for calls. The purpose follows it.
+    private const byte ForCalls = 0x43;
     private const int PurposeBytes = 2;
     private static readonly byte[] Magic = "QRPL"u8.ToArray();
 
-    // Whether what a connection starts with is this protocol, unencrypted.
+    // True if a connection's first bytes are this protocol's magic number, in plaintext.
     public static bool IsPlain(ReadOnlySpan<byte> start) => start.SequenceEqual(Magic);
 
     public static ulong NewNonce()
     {
         Span<byte> bytes = stackalloc byte[8];
         RandomNumberGenerator.Fill(bytes);
-        return BitConverter.ToUInt64(bytes) | 1; // 0 is nobody's.
+        return BitConverter.ToUInt64(bytes) | 1; // 0 means "none".
     }
 
-    // Dialer's side. Returns the incarnation of the node that answered; 0 if it serves no calls.
+    // Runs the dialer's side. Returns the acceptor's incarnation, or 0 if it does not serve this purpose.
     public static ulong Dial(
         Stream stream, LinkFrameReader reader, PeerIdentity self, NodeId peer, PeerPurpose purpose = PeerPurpose.Link)
     {
@@ -100,7 +106,7 @@ internal static class PeerHandshake
         return welcome.Incarnation;
     }
 
-    // Dialer's side of a question: no links come of it.
+    // Sends a question and returns its answer. This establishes no link.
     public static ReadOnlyMemory<byte> Ask(Stream stream, LinkFrameReader reader, ReadOnlySpan<byte> question)
     {
         var bytes = new ByteWriter(MaxPayload);
@@ -110,7 +116,8 @@ internal static class PeerHandshake
         return Expect(reader, LinkFrameKind.Answer, PeerOptions.MostAnswerBytes);
     }
 
-    // Acceptor's side. Refusals are sent and thrown. Returns who called; null: it was a question, and is answered.
+    // Runs the acceptor's side. A refusal is sent and then thrown. Returns the dialer, or null if it only asked a
+    // question, which has been answered.
     public static PeerCaller? Accept(
         Stream stream, LinkFrameReader reader, PeerIdentity self, Func<NodeId, bool> isPeer,
         Func<ReadOnlyMemory<byte>, byte[]>? answer, Func<PeerPurpose, bool> takes)
@@ -173,7 +180,8 @@ internal static class PeerHandshake
         return new PeerRefusedException(reason, text.Length > 200 ? text[..200] : text);
     }
 
-    // Who calls, by the first bytes of a connection, and for what: null until they are enough, none if it is nobody who says that he is a peer.
+    // Peeks at the first bytes of a connection, and returns the node that the dialer claims to be and whether it
+    // connects for calls. Returns null if more bytes are needed, and NodeId.None if this is not a peer's handshake.
     public static (NodeId Node, bool IsForCalls)? CallerOf(ReadOnlySpan<byte> start)
     {
         const int HelloBytes = 42;

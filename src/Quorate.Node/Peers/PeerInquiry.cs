@@ -4,17 +4,23 @@ using Quorate.Node.Logging;
 
 namespace Quorate.Node.Peers;
 
-/// <summary>Asks a node something over its peer port, without being its peer: a node that joins knows nobody's id yet, its own neither.</summary>
-/// <remarks>TLS as on links: where certificates are demanded, one of the peers' authority is needed to ask.</remarks>
+/// <summary>
+/// Queries a node on its peer port without being its peer. A joining node needs this, because it knows no node ids yet,
+/// not even its own.
+/// </summary>
+/// <remarks>
+/// TLS applies as on links. If the node requires certificates, the caller needs one from the peers' certificate
+/// authority (CA).
+/// </remarks>
 public static class PeerInquiry
 {
-    /// <summary>Asks, and waits for the answer. Blocks.</summary>
-    /// <param name="streams">As for links.</param>
-    /// <param name="address">Where the node listens for peers; its id is not looked at.</param>
-    /// <param name="question">At most 512 bytes; opaque here.</param>
-    /// <param name="timeout">For all of it.</param>
-    /// <exception cref="IOException">No answer came.</exception>
-    /// <exception cref="SocketException">Nobody listens there.</exception>
+    /// <summary>Sends a question, and blocks until the answer arrives.</summary>
+    /// <param name="streams">Creates the stream, as for links.</param>
+    /// <param name="address">The node's peer address. Its node id is ignored.</param>
+    /// <param name="question">At most 512 bytes, which this class does not interpret.</param>
+    /// <param name="timeout">The time limit for the whole exchange.</param>
+    /// <exception cref="IOException">No answer arrived.</exception>
+    /// <exception cref="SocketException">The connection could not be established.</exception>
     public static ReadOnlyMemory<byte> Ask(PeerStreamFactory streams, PeerAddress address, ReadOnlyMemory<byte> question, TimeSpan timeout)
     {
         ArgumentNullException.ThrowIfNull(streams);

@@ -2,17 +2,17 @@ using Quorate.Core;
 
 namespace Quorate.Node.Peers;
 
-// Counts of one link; a copy.
+// A snapshot of one link's counters.
 internal readonly record struct PeerLinkCounts(
     bool IsConnected, long QueuedBytes, long SentBytes, long SentFrames, long ReceivedBytes, long ReceivedFrames,
     long DroppedFrames, long Connects);
 
 /*
- * The one link to one peer: at most one connection, the queue of frames for it, and the thread that writes them. Whoever
- * established a connection (the dialer's or the acceptor's thread) attaches it and then reads it.
+ * The link to one peer: at most one connection, the queue of outgoing frames, and the thread that writes them. The
+ * thread that has dialed or accepted a connection attaches it to the link, and then reads from it.
  *
- * The frames of each lane (SendQueue) go out in order and without gaps while a connection lasts. Without a connection
- * they are dropped: Raft repeats what matters, and a queue of stale frames would only delay it.
+ * The frames of each lane (SendQueue) are sent in order while a connection lasts. They are dropped if their lane is
+ * full or there is no connection. Raft resends what matters, and a queue of stale frames would only delay it.
  */
 internal sealed class PeerLink
 {
@@ -60,7 +60,7 @@ internal sealed class PeerLink
 
     public NodeId Peer { get; }
 
-    // May change while the node runs; the next attempt to connect uses it.
+    // It may change while the node runs. The next connection attempt uses the new address.
     public PeerAddress Address { get; set; }
 
     public PeerLinkCounts Counts
@@ -84,13 +84,13 @@ internal sealed class PeerLink
         get { lock (_gate) { return _directFrames; } }
     }
 
-    // Of the connection that stands; null without one.
+    // The round-trip time of the current connection; null without one.
     public TimeSpan? RoundTrip
     {
         get { lock (_gate) { return _connection?.RoundTrip; } }
     }
 
-    // Takes a copy of the frame, or drops it. Never waits for the network. Any thread, several at once.
+    // Sends or queues a copy of the frame, or drops it. It never waits for the network. Thread-safe.
     public void Send(ReadOnlySpan<byte> frame, bool isSystem)
     {
         Invariant.Holds(frame.Length <= _options.MaxFrameBytes, $"a frame of {frame.Length} bytes for {Peer}");
@@ -107,15 +107,16 @@ internal sealed class PeerLink
 
             _droppedFrames++;
 
-            // A full bulk lane is no reason to doubt the peer in every shard. Raft finds the gap, and repeats the rest.
+            // A full bulk lane is not reported, because every shard would then doubt the peer. Raft detects the gap and
+            // resends.
             if (_toldLoss || (_connection is not null && !_isClosing && !isSystem)) { return; }
-            _toldLoss = true; // Told once for each run of losses, not for each frame.
+            _toldLoss = true; // A series of dropped frames is reported only once.
         }
 
         _receiver.Disconnected(Peer);
     }
 
-    // Makes a connection the current one, or says why not.
+    // Makes a connection the current one. Returns null, or the reason for refusing it.
     public PeerRefusal? Attach(PeerConnection connection)
     {
         PeerConnection? replaced;
@@ -123,9 +124,9 @@ internal sealed class PeerLink
         {
             if (_isClosing) { return PeerRefusal.UnknownNode; }
 
-            // Two processes with one id would take the link from each other for ever. A connection that was heard of lately
-            // belongs to a living process, so another process that claims the id is the impostor, or comes too early: a
-            // restarted node is let in by its next attempt, since its predecessor's connection stays silent.
+            // Two processes with one id would take the link from each other forever. A connection with recent traffic
+            // belongs to a live process, so another incarnation is either a duplicate or too early. A restarted node
+            // gets in on a later attempt, because its predecessor's connection stays silent.
             replaced = _connection;
             if (replaced is not null && replaced.Incarnation != connection.Incarnation &&
                 replaced.MillisecondsSilent < 2 * _options.PingInterval.TotalMilliseconds)
@@ -150,7 +151,7 @@ internal sealed class PeerLink
         return null;
     }
 
-    // Ends a connection; does nothing if another one has taken its place.
+    // Closes a connection. The link changes only if this is still its current connection.
     public void Detach(PeerConnection connection, string reason)
     {
         bool isCurrent;
@@ -166,7 +167,8 @@ internal sealed class PeerLink
             }
         }
 
-        // Closed only now: it wakes the reader, whose reason must not come before this one.
+        // Closing wakes the reader, which calls Detach too. It comes after the block above so that this reason is
+        // logged.
         connection.Close();
         if (!isCurrent) { return; }
         _receiver.Disconnected(Peer);
@@ -206,7 +208,7 @@ internal sealed class PeerLink
         return reason;
     }
 
-    // The loop has dealt with a frame: the reader may go on.
+    // Releases received bytes that a loop has handled, which may unblock the reader.
     public void Release(int bytes)
     {
         lock (_receiveGate)
@@ -216,7 +218,7 @@ internal sealed class PeerLink
         }
     }
 
-    // First step of a stop: what is queued is still written, then the other side sees the end of the stream.
+    // Begins a graceful close. The queued frames are still written, and then the peer sees the end of the stream.
     public void BeginClose()
     {
         lock (_gate)
@@ -226,7 +228,7 @@ internal sealed class PeerLink
         }
     }
 
-    // Ends the connection now.
+    // Closes the link and its connection at once.
     public void Abort()
     {
         BeginClose();
@@ -259,14 +261,14 @@ internal sealed class PeerLink
 
     public bool Join(TimeSpan timeout) => _writer.Join(timeout);
 
-    // A peer that sends faster than the loop works is slowed down by TCP, at its own end.
+    // Blocks the reader while too many of its bytes wait for the loops. TCP's flow control then slows the peer down.
     private void Admit(int bytes)
     {
-        // Little frames, such as heartbeats, votes and acknowledgements, have a reserve that bulk cannot fill.
+        // Small frames, such as heartbeats, votes and acknowledgements, have a reserve that bulk cannot fill.
         long limit = _options.ReceiveQueueBytes + (bytes <= LittleBytes ? _options.ReceiveQueueBytes / 16L : 0);
         lock (_receiveGate)
         {
-            // One frame is always let in, however large.
+            // If nothing waits, a frame of any size is admitted.
             while (!_isAborted && _waitingReceiveBytes > 0 && _waitingReceiveBytes + bytes > limit)
             {
                 _readerWaits = true;
@@ -278,8 +280,8 @@ internal sealed class PeerLink
         }
     }
 
-    // Under the lock: nothing is before this frame, and the writer sleeps. False: the writer must send the rest of it, and will meet
-    // the error if there was one.
+    // The caller holds the lock, the frame is the only one queued, and the writer sleeps. Returns false if the writer
+    // must send the rest of the frame. The writer then also sees any error.
     private bool SendAtOnce(PeerConnection connection)
     {
         if (!connection.CanSendWithoutWaiting) { return false; }
@@ -327,7 +329,7 @@ internal sealed class PeerLink
         }
     }
 
-    // Waits for frames, or for the time of a ping, and takes the next slice. False: the link is closed.
+    // Waits until there are frames or a ping is due, and takes the next slice. Returns false once the link is closed.
     private bool NextBatch(out PeerConnection? connection, out FrameSlice slice)
     {
         (connection, slice) = (null, default);
@@ -346,7 +348,8 @@ internal sealed class PeerLink
                 bool wasWoken = Monitor.Wait(_gate, _options.PingInterval);
                 _writerWaits = false;
                 if (wasWoken || _queue.HasFrames) { continue; }
-                if (_connection is null) { return true; } // Calls may be open without a link.
+                // A stalled node must close its call connections even if the link is down.
+                if (_connection is null) { return true; }
                 _queue.TryAdd(LinkFrameKind.Ping, default, isSystem: true);
             }
 

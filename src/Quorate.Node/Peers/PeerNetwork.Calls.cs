@@ -4,10 +4,10 @@ using Quorate.Core;
 
 namespace Quorate.Node.Peers;
 
-// Connections for calls: on the same port and with the same certificates as links, but called by whoever asks.
+// Connections for calls. They use the same port and certificates as links, but either node may dial.
 internal sealed partial class PeerNetwork : ICallConnections
 {
-    private readonly List<OpenCall> _open = []; // Under the gate.
+    private readonly List<OpenCall> _open = []; // Guarded by _gate.
     private volatile Action<CallConnection>? _taker;
     private volatile Action<CallConnection>? _bulkTaker;
 
@@ -51,10 +51,10 @@ internal sealed partial class PeerNetwork : ICallConnections
         }
     }
 
-    // Ends the connections on which a peer asks this node. Their readers on both sides find the end.
+    // Shuts down the call connections that a peer has dialed. The readers on both sides see the end of the stream.
     private void EndCallsOf(NodeId peer) => EndCalls(one => one.Connection.Peer == peer && !one.IsDialed);
 
-    // A machine that vanishes closes no connection. Its successor's link proves that they are dead.
+    // A machine that vanishes closes no connections. A link to a new incarnation proves that the old ones are dead.
     private void EndCallsOfEarlierRuns(NodeId peer, ulong incarnation) =>
         EndCalls(one => one.Connection.Peer == peer && one.Incarnation != incarnation);
 
@@ -95,7 +95,7 @@ internal sealed partial class PeerNetwork : ICallConnections
         }
         catch (Exception e) when (PeerErrors.IsConnectionError(e))
         {
-            return null; // The link to the same address tells why.
+            return null; // The link to the same address logs the reason.
         }
         finally
         {

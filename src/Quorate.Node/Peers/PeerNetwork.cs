@@ -8,8 +8,8 @@ using Quorate.Node.Logging;
 namespace Quorate.Node.Peers;
 
 /*
- * All links of a node: the listeners, one link per peer, and the threads that call peers. Of two nodes the one with the
- * smaller id calls, so that there is one connection per pair and no race about which of two survives. Frames travel both ways.
+ * All links of a node: the listeners, one link per peer, and the threads that dial peers. Of two nodes, the one with
+ * the smaller id dials. Each pair thus has one connection, for both directions, and there is no race between two.
  */
 internal sealed partial class PeerNetwork : IDisposable
 {
@@ -27,7 +27,8 @@ internal sealed partial class PeerNetwork : IDisposable
     private volatile ImmutableSortedDictionary<NodeId, PeerLink> _links = ImmutableSortedDictionary<NodeId, PeerLink>.Empty;
     private volatile bool _isClosing;
 
-    // Binds at once, so that a port in use is told before anything else is started; Start begins to accept and to call.
+    // Binds at once, so that a port conflict is reported before anything else starts. Start begins to accept
+    // connections, and SetPeer to dial.
     public PeerNetwork(
         PeerIdentity self, PeerOptions options, IPeerReceiver receiver, INodeLog log, MemberClock? logClock = null)
     {
@@ -41,7 +42,7 @@ internal sealed partial class PeerNetwork : IDisposable
         Locals = [.. _listeners.Select(static listener => (IPEndPoint)listener.LocalEndPoint!)];
     }
 
-    // Where it listens, with the ports that were chosen if none were asked for.
+    // The addresses of the listeners, with the actual port where port 0 was requested.
     public ImmutableArray<IPEndPoint> Locals { get; }
 
     public IPEndPoint Local => Locals[0];
@@ -84,11 +85,12 @@ internal sealed partial class PeerNetwork : IDisposable
             _links = _links.Remove(peer);
         }
 
-        EndCallsOf(peer); // A member is trusted to name its clients, so a removed one must not go on asking.
+        // A member is trusted to identify its clients, so a removed one must not forward any more requests.
+        EndCallsOf(peer);
         link.Abort();
     }
 
-    // Any thread, several at once. A system frame overtakes bulk frames that wait, and is never dropped for them.
+    // Thread-safe. A system frame overtakes queued bulk frames, and is never dropped because of them.
     public void Send(NodeId to, ReadOnlySpan<byte> frame, bool isSystem = false)
     {
         if (_links.TryGetValue(to, out PeerLink? link))
@@ -144,7 +146,8 @@ internal sealed partial class PeerNetwork : IDisposable
             listeners.Add(listener);
             try
             {
-                if (address.Address.Equals(IPAddress.IPv6Any)) { listener.DualMode = true; } // All addresses: IPv4 too, as on the client port.
+                // The wildcard address includes IPv4, as on the client port.
+                if (address.Address.Equals(IPAddress.IPv6Any)) { listener.DualMode = true; }
                 listener.Bind(address);
                 listener.Listen(128);
             }
@@ -160,7 +163,7 @@ internal sealed partial class PeerNetwork : IDisposable
 
     private void Spawn(string name, Action body)
     {
-        // With a stack of the usual size: readers run turns of the loop.
+        // These threads need the default stack size, because readers run turns of the system loop.
         var thread = new Thread(Guarded) { IsBackground = true, Name = name };
         lock (_gate)
         {
@@ -187,7 +190,8 @@ internal sealed partial class PeerNetwork : IDisposable
             {
                 if (_isClosing) { return; }
                 LogLimited("peer-accept-failed", "", new LogField("reason", e.Message));
-                Thread.Sleep(100); // Out of file descriptors, most likely: trying again at once would only burn the processor.
+                // The process is probably out of file descriptors, so an immediate retry would only spin.
+                Thread.Sleep(100);
                 continue;
             }
 
@@ -267,7 +271,7 @@ internal sealed partial class PeerNetwork : IDisposable
         }
         catch (Exception e) when (PeerErrors.IsConnectionError(e))
         {
-            // Anyone can connect and send anything, so a minute has at most one line of each kind.
+            // Anyone can connect and send anything, so each kind of refusal is logged at most once per LogInterval.
             bool timedOut = connection.IsClosed;
             connection.Close();
             link = null;
@@ -307,7 +311,8 @@ internal sealed partial class PeerNetwork : IDisposable
         while (link.PauseBeforeDial(pause * (0.5 + (Random.Shared.NextDouble() / 2))));
     }
 
-    // Calls, and if that succeeds reads until the connection ends. False: nobody who is that peer took the call.
+    // Dials the peer and, if that succeeds, reads until the connection ends. Returns false if the connection or its
+    // handshake failed.
     private bool CallOnce(PeerLink link, PeerAddress address)
     {
         PeerConnection? connection = null;
@@ -367,7 +372,7 @@ internal sealed partial class PeerNetwork : IDisposable
 
     private void LogLimited(string name, string subject, params ReadOnlySpan<LogField> fields)
     {
-        // Connecting and disconnecting are changes of state that an operator looks for, so they may come more often.
+        // Operators look for connects and disconnects, so these may be logged more often.
         LineLimiter limiter = name is "peer-connected" or "peer-disconnected" ? _changeLimiter : _limiter;
         if (!limiter.MayWrite($"{name} {subject}", out long suppressed)) { return; }
         _log.Write(

@@ -7,12 +7,12 @@ namespace Quorate.Node.Peers;
 
 /// <summary>Where a peer listens.</summary>
 /// <param name="Node">The peer.</param>
-/// <param name="Host">Name or address.</param>
-/// <param name="Port">TCP port, 1 to 65,535.</param>
-/// <param name="IsTls">It speaks TLS there.</param>
+/// <param name="Host">The host name or IP address.</param>
+/// <param name="Port">The TCP port, from 1 to 65,535.</param>
+/// <param name="IsTls">True if the peer uses TLS on this port.</param>
 public sealed record PeerAddress(NodeId Node, string Host, int Port, bool IsTls = false)
 {
-    /// <summary>Where it listens too: called in turn while this does not work. Null: nowhere.</summary>
+    /// <summary>The peer's next address, which is dialed if this one fails; null if there is none.</summary>
     public PeerAddress? Next { get; init; }
 
     /// <summary><c>host:port</c>, an IPv6 address in brackets.</summary>
@@ -28,22 +28,28 @@ public sealed record PeerAddress(NodeId Node, string Host, int Port, bool IsTls 
     }
 }
 
-/// <summary>Makes the stream that frames travel on: the one place where TLS comes in, see <see cref="PeerTls"/>.</summary>
-/// <param name="socket">Connected; owned by the stream.</param>
-/// <param name="dialed">Whom the dialer called; null on the accepting side, which does not know yet who calls.</param>
-/// <exception cref="IOException">No stream came about; the socket is the caller's to close.</exception>
+/// <summary>
+/// Creates the stream that carries frames. This is the only place where TLS is added; see <see cref="PeerTls"/>.
+/// </summary>
+/// <param name="socket">The connected socket, which the stream then owns.</param>
+/// <param name="dialed">
+/// The address that was dialed; null on the accepting side, which does not know the peer yet.
+/// </param>
+/// <exception cref="IOException">The stream could not be established. The caller must close the socket.</exception>
 public delegate Stream PeerStreamFactory(Socket socket, PeerAddress? dialed);
 
-/// <summary>Timers and limits of the links between nodes. Read once, when the node starts.</summary>
+/// <summary>The timeouts and limits of the links between nodes. They are read once, when the node starts.</summary>
 public sealed record PeerOptions
 {
-    /// <summary>Where to listen. Port 0: any free port, for tests.</summary>
+    /// <summary>The address to listen on. Port 0 selects any free port, for tests.</summary>
     public required IPEndPoint Listen { get; init; }
 
-    /// <summary>Where to listen too. Default: nowhere.</summary>
+    /// <summary>Further addresses to listen on. Default: none.</summary>
     public ImmutableArray<IPEndPoint> ListenToo { get; init; } = [];
 
-    /// <summary>Most bytes of one frame. Default: 64 MiB; far above what a node sends, far below what would hurt.</summary>
+    /// <summary>
+    /// The maximum size of a frame. Default: 64 MiB, which is more than a node sends and still safe to allocate.
+    /// </summary>
     public int MaxFrameBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>
@@ -58,30 +64,36 @@ public sealed record PeerOptions
     /// </summary>
     public int ReceiveQueueBytes { get; init; } = ServerMemory.ForFramesOfPeer;
 
-    /// <summary>From connecting to the end of the handshake. Default: 2 s; two round trips, with room for a lost packet.</summary>
+    /// <summary>
+    /// The time limit for connecting and the handshake. Default: 2 s, for two round trips and a lost packet.
+    /// </summary>
     public TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>A connection that has sent nothing for so long sends a ping. Default: 500 ms.</summary>
+    /// <summary>A connection that has sent nothing for this long sends a ping. Default: 500 ms.</summary>
     public TimeSpan PingInterval { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A connection on which nothing arrives, or nothing can be sent, for so long is closed. Default: 3 s, six pings.</summary>
+    /// <summary>
+    /// A connection is closed if nothing arrives, or nothing can be sent, for this long. Default: 3 s, or six pings.
+    /// </summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>First pause before a new attempt to connect; doubles, with jitter. Default: 50 ms.</summary>
+    /// <summary>The minimum backoff before a reconnect. The backoff doubles, with jitter. Default: 50 ms.</summary>
     public TimeSpan ReconnectLeast { get; init; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Longest pause before a new attempt to connect. Default: 1 s, an election timeout.</summary>
+    /// <summary>The maximum backoff before a reconnect. Default: 1 s, an election timeout.</summary>
     public TimeSpan ReconnectMost { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Most connections that have not said yet who they are. Default: 32.</summary>
+    /// <summary>
+    /// The maximum number of incoming connections that have not completed the handshake. Default: 32.
+    /// </summary>
     public int MaxUnidentified { get; init; } = 32;
 
-    /// <summary>Least time between two log lines of one kind about one peer. Default: 1 minute.</summary>
+    /// <summary>The minimum time between two log lines of one kind about one peer. Default: 1 minute.</summary>
     public TimeSpan LogInterval { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Answers a question that somebody asks who is no peer, or not yet (<see cref="PeerInquiry"/>); opaque here. Any thread. An
-    /// answer has at most <see cref="MostAnswerBytes"/>. Default: null, questions are refused.
+    /// Answers a question from a caller that need not be a peer (<see cref="PeerInquiry"/>). It must be thread-safe,
+    /// and return at most <see cref="MostAnswerBytes"/>. Default: null, which refuses questions.
     /// </summary>
     public Func<ReadOnlyMemory<byte>, byte[]>? Answer { get; init; }
 
@@ -91,13 +103,13 @@ public sealed record PeerOptions
     /// </summary>
     public Func<ReadOnlyMemory<byte>, byte[]?>? AnswerMember { get; init; }
 
-    /// <summary>Most bytes of an answer: the names and addresses of all members, and room.</summary>
+    /// <summary>The maximum size of an answer. The names and addresses of all members fit easily.</summary>
     public const int MostAnswerBytes = 256 * 1024;
 
-    /// <summary>Makes streams of sockets. Default: plain TCP.</summary>
+    /// <summary>Creates the stream for a socket. Default: plain TCP.</summary>
     public PeerStreamFactory Streams { get; init; } = static (socket, _) => new NetworkStream(socket, ownsSocket: true);
 
-    /// <summary>Says what is wrong with these options, in the operator's words. Empty if nothing is.</summary>
+    /// <summary>Returns a message for the operator about each invalid option.</summary>
     public IEnumerable<string> Problems()
     {
         if (MaxFrameBytes is < 64 * 1024 or > 1024 * 1024 * 1024)

@@ -6,32 +6,35 @@ using Quorate.Node.Tls;
 
 namespace Quorate.Node.Peers;
 
-// The TLS handshake between two nodes failed. The kind is for counting and for limiting lines.
+// The TLS handshake between two nodes failed. The kind is a label for counting failures and limiting log lines.
 internal sealed class PeerTlsException(string kind, string text, Exception? inner = null) : IOException(text, inner)
 {
     public string Kind { get; } = kind;
 }
 
 /// <summary>
-/// TLS on links, on the blocking threads that links have anyway. The dialer checks that the listener's certificate is for the
-/// host it called; the listener checks that the caller's is of the peers' authority and, once the caller has said which member
-/// it is, that it is for that member's host: a client's certificate of the same authority opens nothing here.
+/// TLS for links, on their blocking threads. The dialer checks that the listener's certificate is for the host that it
+/// dialed. The listener checks that the dialer's certificate comes from the peers' certificate authority (CA) and, once
+/// the dialer has named itself, that it is for that member's host. A client certificate from the same CA therefore
+/// cannot act as a peer.
 /// </summary>
-/// <remarks>The time for all of it is <see cref="PeerOptions.HandshakeTimeout"/>, which closes the socket.</remarks>
+/// <remarks>The socket is closed if this does not finish within <see cref="PeerOptions.HandshakeTimeout"/>.</remarks>
 public static class PeerTls
 {
     private const byte HandshakeRecord = 0x16; // RFC 8446, 5.1.
 
-    /// <summary>The streams of a node.</summary>
-    /// <param name="keeper">Its certificates.</param>
-    /// <param name="listens">True if its own peer URL is https; which others are called by TLS is said by their addresses.</param>
+    /// <summary>Returns a node's stream factory.</summary>
+    /// <param name="keeper">The node's certificates.</param>
+    /// <param name="listens">
+    /// True if the node's own peer URL is https. Each peer's address decides whether it is dialed with TLS.
+    /// </param>
     public static PeerStreamFactory Streams(CertificateReloader keeper, bool listens) => (socket, dialed) =>
         dialed is { IsTls: true } ? Dial(socket, dialed, keeper)
         : dialed is null && listens ? Accept(socket, keeper)
         : new NetworkStream(socket, ownsSocket: true);
 
-    // What speaks against taking a caller for the member it says it is; null if nothing does. Callers that were not asked for
-    // a certificate are taken at their word, as on a plain link.
+    // Returns the reason why a dialer cannot be the member that it claims to be, or null. A dialer that was not asked
+    // for a certificate is trusted, as on a plaintext link.
     internal static string? Objection(Stream stream, PeerAddress member) =>
         stream is SslStream { RemoteCertificate: X509Certificate2 certificate } && !member.All.Any(address => TlsMaterial.IsFor(certificate, address.Host))
             ? $"the certificate '{certificate.Subject}' is for {TlsMaterial.HostsOf(certificate)}, not for "
@@ -90,7 +93,8 @@ public static class PeerTls
             }
         });
 
-    // A node that calls in the clear is told so, in the clear: its operator would otherwise only see a broken connection.
+    // A node that connects without TLS gets a refusal in plaintext. Its operator would otherwise see only a broken
+    // connection.
     private static void RefusePlain(Socket socket)
     {
         Span<byte> start = stackalloc byte[4];
@@ -100,7 +104,7 @@ public static class PeerTls
         }
 
         if (start[0] == HandshakeRecord) { return; }
-        while (Peek(socket, start) is > 0 and < 4) { Thread.Sleep(1); } // The deadline of the handshake ends this.
+        while (Peek(socket, start) is > 0 and < 4) { Thread.Sleep(1); } // The handshake's deadline ends this loop.
         if (!PeerHandshake.IsPlain(start))
         {
             throw new PeerTlsException("not-tls", "this port requires TLS, but the received data is not TLS");
@@ -117,7 +121,7 @@ public static class PeerTls
         Span<byte> rest = stackalloc byte[512];
         while (socket.Receive(rest) > 0)
         {
-            // Until the caller hangs up.
+            // Discard the input until the dialer closes the connection.
         }
 
         throw new PeerRefusedException(PeerRefusal.TlsRequired, text);
@@ -125,7 +129,7 @@ public static class PeerTls
 
     private static int Peek(Socket socket, Span<byte> into) => socket.Receive(into, SocketFlags.Peek);
 
-    // For whatever the platform throws while it reads what somebody sent: that is a connection's end, never the node's.
+    // Wraps any exception from the TLS library, because remote input may end the connection but never the node.
     private static PeerTlsException Failure(TlsObjection? objection, Exception e, string otherwise)
     {
         if (objection is var (kind, text)) { return new PeerTlsException(kind, text, e); }

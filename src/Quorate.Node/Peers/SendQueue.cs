@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Node.Peers;
 
-// Whole frames for one write to a socket. The socket has taken the first `Sent` bytes already.
+// Whole frames for one write to a socket. The socket has already accepted the first `Sent` bytes.
 internal readonly record struct FrameSlice(ByteWriter Frames, int Start, int End, int Sent = 0)
 {
     public int Length => End - Start;
@@ -22,12 +22,13 @@ internal sealed class SendQueue(long maxLaneBytes)
     // A slice ends with the frame that reaches this size.
     public const int SliceBytes = 256 * 1024;
 
-    // After so many system bytes in a row, one slice of bulk follows. A busy `default` must not silence other shards.
+    // After this many system bytes in a row, one slice of bulk follows. A busy `default` must not starve other shards.
     public const int SystemRunBytes = 4 * SliceBytes;
 
     private readonly Lane _system = new();
     private readonly Lane _bulk = new();
-    private Lane? _begun; // The socket has taken a part of this lane's first frame.
+    // The socket has accepted the first _begunBytes of this lane's first frame, so that frame must go next.
+    private Lane? _begun;
     private int _begunBytes;
     private long _systemRun;
 
@@ -94,7 +95,8 @@ internal sealed class SendQueue(long maxLaneBytes)
         private const int KeptBufferBytes = 4 * 1024 * 1024;
 
         private ByteWriter _writing = new(FirstBufferBytes);
-        private int _taken; // Of _writing.
+        // The bytes of _writing that were taken or dropped. It is always a frame boundary within that buffer.
+        private int _taken;
 
         public ByteWriter Filling { get; private set; } = new(FirstBufferBytes);
 
@@ -119,7 +121,7 @@ internal sealed class SendQueue(long maxLaneBytes)
         {
             if (_taken < _writing.Length) { return; }
 
-            // A burst must not keep its memory for ever.
+            // The memory of a burst is not kept.
             if (_writing.Length > KeptBufferBytes) { _writing = new(FirstBufferBytes); }
             _writing.Clear();
             _taken = 0;

@@ -5,14 +5,15 @@ using Quorate.Node.Files;
 
 namespace Quorate.Node.Sockets;
 
-// The calls of Linux (epoll(7), recv(2), send(2)) with which a thread waits for sockets and serves them itself. The class library's sockets wait on one thread and work on others.
+// The Linux calls (epoll(7), recv(2), send(2)) with which one thread both waits for sockets and serves them. The class
+// library's sockets wait on one thread and run their continuations on others.
 internal static partial class SocketCalls
 {
     public const uint Readable = 0x1; // EPOLLIN.
     public const uint Writable = 0x4; // EPOLLOUT.
-    public const uint Ended = 0x2000; // EPOLLRDHUP: the other side sends no more.
-    public const uint Broken = 0x8 | 0x10; // EPOLLERR | EPOLLHUP: reported whether asked for or not.
-    public const uint Changes = 1u << 31; // EPOLLET: told once when something comes, not as long as it is there.
+    public const uint Ended = 0x2000; // EPOLLRDHUP: the other side has stopped sending.
+    public const uint Broken = 0x8 | 0x10; // EPOLLERR | EPOLLHUP: reported even if not requested.
+    public const uint Changes = 1u << 31; // EPOLLET: edge-triggered, so each arrival is reported once.
 
     public const int Interrupted = Libc.Interrupted;
     public const int WouldBlock = 11; // EAGAIN.
@@ -26,22 +27,22 @@ internal static partial class SocketCalls
     // In struct epoll_event the 64 bits of data follow 32 bits of events, with a gap except on x86-64.
     private static readonly int DataAt = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 1 : 2;
 
-    /// <exception cref="IOException">The system has no more files or memory.</exception>
+    /// <exception cref="IOException">The system is out of file descriptors or memory.</exception>
     public static SafeFileHandle NewPoll() => Checked(EpollCreate(CloseOnExec), "epoll_create1");
 
-    // Readable from the start, and for ever.
+    // Returns an eventfd that is always readable.
     public static SafeFileHandle NewSignal() => Checked(EventFd(1, CloseOnExec), "eventfd");
 
-    /// <exception cref="IOException">The system has no room for it.</exception>
+    /// <exception cref="IOException">The kernel refused the registration, as when it is out of memory.</exception>
     public static void AddTo(SafeFileHandle poll, SafeHandle subject, uint events, long data)
     {
         if (Control(poll, Add, subject, events, data) != 0) { throw Failure("epoll_ctl"); }
     }
 
-    // What is there is told once more.
+    // Rearms a registration, so that its current readiness is reported again.
     public static void Repeat(SafeFileHandle poll, SafeHandle subject, uint events, long data) => _ = Control(poll, Change, subject, events, data);
 
-    // Waits for events, and takes as many as there are and have room. None: a signal has interrupted it.
+    // Waits for events, and returns as many as fit into `found`. Returns 0 if a signal interrupted the wait.
     public static int Next(SafeFileHandle poll, Span<(uint Events, long Data)> found)
     {
         Span<uint> items = stackalloc uint[4 * found.Length];
@@ -55,14 +56,15 @@ internal static partial class SocketCalls
         return count;
     }
 
-    // The number of bytes, 0 at the end; or the error, negative.
+    // Returns the number of bytes received, 0 at the end of the stream, or the negated errno.
     public static int Receive(SafeSocketHandle socket, Span<byte> to)
     {
         nint received = Receive(socket, to, to.Length, DoNotWait);
         return received >= 0 ? (int)received : -Marshal.GetLastPInvokeError();
     }
 
-    // The number of bytes that were taken, or the error, negative. If more follows, it may wait for that to fill a packet.
+    // Returns the number of bytes accepted, or the negated errno. With `moreFollows`, the kernel may hold them back to
+    // fill a packet.
     public static int Send(SafeSocketHandle socket, ReadOnlySpan<byte> bytes, bool moreFollows)
     {
         nint sent = Send(socket, bytes, bytes.Length, moreFollows ? DoNotWait | More : DoNotWait);

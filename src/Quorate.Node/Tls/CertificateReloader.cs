@@ -7,12 +7,13 @@ using Quorate.Node.Logging;
 namespace Quorate.Node.Tls;
 
 /// <summary>
-/// Certificates that change while the server runs: a handshake that begins a second or more after the last look at the files
-/// looks again, by content. Open connections keep what they began with, unless it is revoked. Any thread.
+/// Reloads certificates while the server runs. A handshake that begins a second or more after the last check reads the
+/// files again. Open connections keep their certificates, unless those are revoked. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Files that cannot be used (half of a pair was replaced, say) leave the old certificates in use, with one line per state of
-/// the files. Content is compared, not times: links that are switched over and copies with old times are noticed as well.
+/// If the files are unusable, as when only half of a pair has been replaced, the old certificates stay in use, and each
+/// such state is logged once. The class compares contents instead of modification times, so it also notices switched
+/// symbolic links and restored old files.
 /// </remarks>
 public sealed class CertificateReloader
 {
@@ -28,13 +29,14 @@ public sealed class CertificateReloader
     private volatile TlsMaterial _material;
     private long _lastLook;
 
-    // The state of the files that could not be used when it was last looked at: told once.
+    // Identifies the unusable state of the files at the last check, so that it is logged once. Empty if they were
+    // usable.
     private string _refused = "";
 
     /// <summary>Reads the files.</summary>
-    /// <param name="options">Which.</param>
-    /// <param name="name">For lines: <c>client</c> or <c>peer</c>.</param>
-    /// <param name="log">Told of every change, and of files that cannot be used.</param>
+    /// <param name="options">The files and the TLS settings.</param>
+    /// <param name="name">The side, for log messages: <c>client</c> or <c>peer</c>.</param>
+    /// <param name="log">Gets a message for each reload, and for unusable files.</param>
     /// <param name="clock">For tests.</param>
     /// <exception cref="TlsFileException">A file cannot be used.</exception>
     public CertificateReloader(TlsIdentity options, string name, INodeLog log, TimeProvider? clock = null)
@@ -48,22 +50,28 @@ public sealed class CertificateReloader
         Tell("certificate-loaded", _material);
     }
 
-    /// <summary>Reads the files and forgets them.</summary>
+    /// <summary>Checks that the files are usable, without keeping their contents.</summary>
     /// <exception cref="TlsFileException">A file cannot be used.</exception>
     public static void Try(TlsIdentity options) => TlsMaterial.Load(options);
 
-    /// <summary>What was asked for.</summary>
+    /// <summary>The files and the TLS settings.</summary>
     public TlsIdentity Options { get; }
 
-    /// <summary>What to accept a caller with, by the files as they are now. Application protocols are not set.</summary>
-    /// <param name="refused">Told why a caller's certificate is not taken; the handshake fails then.</param>
+    /// <summary>
+    /// Returns the options for accepting a connection, from the current files. They have no application protocols.
+    /// </summary>
+    /// <param name="refused">
+    /// Gets the reason if the client's certificate is rejected, which fails the handshake.
+    /// </param>
     /// <param name="accepted">Gets the other side's chain, if there is a revocation list.</param>
     public SslServerAuthenticationOptions ForServer(
         Action<TlsObjection> refused, Action<RemoteChain>? accepted = null) => Current().ForServer(refused, accepted);
 
-    /// <summary>What to call a server with, by the files as they are now.</summary>
-    /// <param name="host">Name or address that is called.</param>
-    /// <param name="refused">Told why the server's certificate is not taken; the handshake fails then.</param>
+    /// <summary>Returns the options for connecting to a server, from the current files.</summary>
+    /// <param name="host">The server's host name or IP address.</param>
+    /// <param name="refused">
+    /// Gets the reason if the server's certificate is rejected, which fails the handshake.
+    /// </param>
     /// <param name="accepted">Gets the other side's chain, if there is a revocation list.</param>
     public SslClientAuthenticationOptions ForClient(
         string host, Action<TlsObjection> refused, Action<RemoteChain>? accepted = null) =>
@@ -100,10 +108,10 @@ public sealed class CertificateReloader
         }
     }
 
-    /// <summary>True if the files could not be used at the last look, so that a start would fail.</summary>
+    /// <summary>True if the files were unusable at the last check, so that a restart would fail.</summary>
     public bool HasUnusableFiles => Volatile.Read(ref _refused).Length > 0;
 
-    /// <summary>The periods of validity of the certificates, by the files as they are now.</summary>
+    /// <summary>Returns the validity periods of the certificates in the current files.</summary>
     public IEnumerable<CertificateValidity> Validities() => Current().Validities(_name);
 
     /// <summary>Logs each certificate that expires soon or has expired, at once and then daily.</summary>
@@ -161,7 +169,7 @@ public sealed class CertificateReloader
         }
         catch (TlsFileException e)
         {
-            if (state.Length == 0) { state = e.Message; } // It could not even be read.
+            if (state.Length == 0) { state = e.Message; } // A file could not be read, so there is no digest.
             if (state == _refused) { return; }
             _refused = state;
             _log.Write(

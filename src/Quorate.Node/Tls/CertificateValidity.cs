@@ -6,7 +6,7 @@ namespace Quorate.Node.Tls;
 /// <param name="Side"><c>client</c> or <c>peer</c>.</param>
 /// <param name="Role"><c>server</c>, <c>client</c> (shown to other servers) or <c>ca</c>.</param>
 /// <param name="File">The file that holds it.</param>
-/// <param name="Certificate">Of a chain, the certificate that expires first.</param>
+/// <param name="Certificate">The certificate. For a chain, it is the one that expires first.</param>
 public sealed record CertificateValidity(string Side, string Role, string File, X509Certificate2 Certificate)
 {
     private static readonly TimeSpan MaxNotice = TimeSpan.FromDays(14);

@@ -3,14 +3,16 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Quorate.Node.Tls;
 
-/// <summary>TLS of our own clients, from the files that operators name.</summary>
+/// <summary>The TLS settings of Quorate's own clients, from files that the operator names.</summary>
 public static class ClientTls
 {
     /// <summary>Reads the files.</summary>
-    /// <param name="authorityFile">Whom servers' certificates must come from; null: the machine's store.</param>
-    /// <param name="certificateFile">What is shown to servers that ask; null: nothing.</param>
-    /// <param name="keyFile">Its key.</param>
-    /// <param name="takesAnyServer">Nothing is checked.</param>
+    /// <param name="authorityFile">
+    /// The certificate authorities (CAs) that may issue servers' certificates; null for the system's trust store.
+    /// </param>
+    /// <param name="certificateFile">The client certificate; null for none.</param>
+    /// <param name="keyFile">Its private key.</param>
+    /// <param name="takesAnyServer">True to skip the verification of the server's certificate.</param>
     /// <exception cref="TlsFileException">A file cannot be used.</exception>
     public static SslClientAuthenticationOptions Options(string? authorityFile, string? certificateFile, string? keyFile, bool takesAnyServer)
     {
@@ -24,7 +26,7 @@ public static class ClientTls
 
         if (takesAnyServer)
         {
-            // Asked for by --insecure-skip-tls-verify, in so many words.
+            // The user has asked for this explicitly, with --insecure-skip-tls-verify.
 #pragma warning disable CA5359
             options.RemoteCertificateValidationCallback = static (_, _, _, _) => true;
 #pragma warning restore CA5359

@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Quorate.Node.Tls;
 
-/// <summary>The common name of a certificate's subject, by which etcd knows users and members.</summary>
+/// <summary>The common name (CN) of a certificate's subject, by which etcd identifies users and members.</summary>
 public static class CommonName
 {
     private const string Oid = "2.5.4.3";
@@ -16,13 +16,13 @@ public static class CommonName
         {
             foreach (X500RelativeDistinguishedName part in certificate.SubjectName.EnumerateRelativeDistinguishedNames(reversed: false))
             {
-                // A part with several values has no single name; nothing that issues certificates makes such.
+                // A multi-valued part has no single name. The usual tools do not issue such certificates.
                 if (!part.HasMultipleElements && part.GetSingleElementType().Value == Oid) { name = part.GetSingleElementValue(); }
             }
         }
         catch (CryptographicException)
         {
-            return null; // A subject that cannot be read names nobody.
+            return null; // A malformed subject has no name.
         }
 
         return string.IsNullOrEmpty(name) ? null : name;

@@ -16,6 +16,6 @@ public sealed class RemoteChain
 
     internal (string Issuer, BigInteger Serial)[] Entries { get; }
 
-    // The last list that had none of the entries.
+    // The last revocation list that contained none of the entries.
     internal RevocationList? Passed { get; set; }
 }

@@ -8,8 +8,8 @@ using System.Text;
 namespace Quorate.Node.Tls;
 
 /// <summary>
-/// The certificates that an authority took back (RFC 5280, section 5). As in etcd, the list's own signature and dates are not
-/// checked: whoever may write the file may as well replace the authority's.
+/// A certificate revocation list (CRL; RFC 5280, section 5). As in etcd, the list's own signature and dates are not
+/// checked, because anyone who can write this file could also replace the trusted certificates.
 /// </summary>
 internal sealed class RevocationList
 {
@@ -19,8 +19,8 @@ internal sealed class RevocationList
 
     private RevocationList(ImmutableHashSet<(string, BigInteger)> revoked) => _revoked = revoked;
 
-    /// <summary>Reads one list or, in PEM, several.</summary>
-    /// <exception cref="TlsFileException">It is none.</exception>
+    /// <summary>Parses one list in DER, or any number of lists in PEM.</summary>
+    /// <exception cref="TlsFileException">The file is not a revocation list.</exception>
     public static RevocationList Parse(string path, byte[] bytes)
     {
         ImmutableHashSet<(string, BigInteger)>.Builder revoked = ImmutableHashSet.CreateBuilder<(string, BigInteger)>();
@@ -53,15 +53,15 @@ internal sealed class RevocationList
         Convert.ToHexString(certificate.IssuerName.RawData),
         new BigInteger(certificate.SerialNumberBytes.Span, isUnsigned: false, isBigEndian: true));
 
-    // CertificateList: SEQUENCE { tbsCertList, algorithm, signature }; only the first is of interest.
+    // A CertificateList is SEQUENCE ( tbsCertList, algorithm, signature ). Only tbsCertList is read.
     private static void ReadList(byte[] der, ImmutableHashSet<(string, BigInteger)>.Builder revoked)
     {
         AsnReader list = new AsnReader(der, AsnEncodingRules.DER).ReadSequence().ReadSequence();
         if (list.PeekTag().HasSameClassAndValue(Asn1Tag.Integer)) { list.ReadInteger(); } // The version.
         list.ReadSequence(); // The signature's algorithm.
         string issuer = Convert.ToHexString(list.ReadEncodedValue().Span);
-        ReadTime(list); // This update.
-        while (list.HasData && IsTime(list)) { ReadTime(list); } // The next one, optional.
+        ReadTime(list); // thisUpdate.
+        while (list.HasData && IsTime(list)) { ReadTime(list); } // nextUpdate, which is optional.
         if (!list.HasData || list.PeekTag().HasSameClassAndValue(ExtensionsTag)) { return; }
         for (AsnReader entries = list.ReadSequence(); entries.HasData;)
         {

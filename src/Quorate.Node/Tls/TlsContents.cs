@@ -3,13 +3,16 @@ using System.Security.Cryptography;
 
 namespace Quorate.Node.Tls;
 
-/// <summary>A file as it was read.</summary>
-/// <param name="File">What it is for.</param>
-/// <param name="Path">Where it was.</param>
-/// <param name="Bytes">What it had.</param>
+/// <summary>The contents of one TLS file.</summary>
+/// <param name="File">The file's role.</param>
+/// <param name="Path">Its path.</param>
+/// <param name="Bytes">Its contents.</param>
 internal sealed record TlsContent(TlsFile File, string Path, byte[] Bytes);
 
-/// <summary>The files of <see cref="TlsIdentity"/>, read once: what is compared is what is used.</summary>
+/// <summary>
+/// The contents of the files of a <see cref="TlsIdentity"/>. Each file is read once, so the bytes that are compared are
+/// also the bytes that are used.
+/// </summary>
 internal sealed class TlsContents
 {
     private readonly ImmutableArray<TlsContent> _files;
@@ -20,14 +23,14 @@ internal sealed class TlsContents
         Digest = DigestOf(files);
     }
 
-    /// <summary>Equal if all contents are.</summary>
+    /// <summary>A hash of the contents of all files.</summary>
     public string Digest { get; }
 
-    /// <summary>One of them; null if it was not asked for.</summary>
+    /// <summary>The file with this role; null if it is not configured.</summary>
     public TlsContent? this[TlsFile file] => _files.FirstOrDefault(f => f.File == file);
 
     /// <summary>Reads the files as they are now.</summary>
-    /// <exception cref="TlsFileException">One cannot be read.</exception>
+    /// <exception cref="TlsFileException">A file cannot be read.</exception>
     public static TlsContents Read(TlsIdentity options)
     {
         (TlsFile File, string? Path)[] all =

@@ -4,19 +4,25 @@ using Quorate.Node.Files;
 
 namespace Quorate.Node.Tls;
 
-/// <summary>Reads certificates, keys and authorities. Every defect is a <see cref="TlsFileException"/> that names the file.</summary>
+/// <summary>
+/// Reads certificates and private keys. Every error is a <see cref="TlsFileException"/> that names the file.
+/// </summary>
 public static class TlsFiles
 {
-    /// <summary>A few certificates are a few KiB; more is the wrong file.</summary>
+    /// <summary>Certificates take a few KiB, so a larger file must be the wrong one.</summary>
     private const int MaxBytes = 1024 * 1024;
 
-    /// <summary>The first certificate of a file together with its private key, and the certificates that follow it.</summary>
-    /// <exception cref="TlsFileException">A file is missing or not what it should be, or the key is another certificate's.</exception>
+    /// <summary>
+    /// The first certificate of a file together with its private key, and the certificates that follow it.
+    /// </summary>
+    /// <exception cref="TlsFileException">
+    /// A file is missing or malformed, or the key belongs to another certificate.
+    /// </exception>
     public static (X509Certificate2 Certificate, X509Certificate2Collection Intermediates) ReadPair(string certificateFile, string keyFile) =>
         ParsePair(Read(TlsFile.Certificate, certificateFile), Read(TlsFile.Key, keyFile));
 
-    /// <summary>All certificates of a file of authorities; at least one.</summary>
-    /// <exception cref="TlsFileException">It is missing or has none.</exception>
+    /// <summary>Reads a file of trusted certificates, which must have at least one.</summary>
+    /// <exception cref="TlsFileException">The file is missing or has no certificate.</exception>
     public static X509Certificate2Collection ReadAuthorities(string path) =>
         ParseCertificates(Read(TlsFile.TrustedCa, path));
 

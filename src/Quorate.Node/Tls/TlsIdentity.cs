@@ -4,43 +4,57 @@ using System.Security.Authentication;
 
 namespace Quorate.Node.Tls;
 
-/// <summary>One side's certificate, and whose certificates it takes. The files are PEM and are read again when they change.</summary>
+/// <summary>
+/// One side's certificate, and the rules for accepting the other side's. The files are in PEM format, and are reloaded
+/// when they change.
+/// </summary>
 public sealed record TlsIdentity
 {
-    /// <summary>Our certificate, followed by the intermediate ones if there are some.</summary>
+    /// <summary>This side's certificate, followed by any intermediate certificates.</summary>
     public required string CertificateFile { get; init; }
 
-    /// <summary>Its private key, not encrypted.</summary>
+    /// <summary>Its private key, which must not be encrypted.</summary>
     public required string KeyFile { get; init; }
 
-    /// <summary>What is shown to servers that are called, in the manner of <see cref="CertificateFile"/>; null: that one.</summary>
+    /// <summary>
+    /// The client certificate for outgoing connections, in the format of <see cref="CertificateFile"/>. If it is null,
+    /// that file is used.
+    /// </summary>
     public string? CallerCertificateFile { get; init; }
 
     /// <summary>The private key of <see cref="CallerCertificateFile"/>.</summary>
     public string? CallerKeyFile { get; init; }
 
     /// <summary>
-    /// Authorities, roots or not, that the other side's certificate must come from; the machine's own store is never asked. Null:
-    /// see <see cref="TakesAnyServer"/>; callers are not asked for a certificate.
+    /// The certificate authorities (CAs), root or intermediate, from which the other side's certificate must come. The
+    /// system's trust store is never used. If it is null, no certificate is trusted; see <see cref="TakesAnyServer"/>
+    /// and <see cref="AsksCallers"/>.
     /// </summary>
     public string? TrustedCaFile { get; init; }
 
-    /// <summary>Certificates that an authority took back (a CRL, PEM or DER). Null: none.</summary>
+    /// <summary>A certificate revocation list (CRL) in PEM or DER; null for none.</summary>
     public string? RevocationFile { get; init; }
 
-    /// <summary>True if a caller must show a certificate of <see cref="TrustedCaFile"/>.</summary>
+    /// <summary>True if a client must present a certificate from a CA in <see cref="TrustedCaFile"/>.</summary>
     public bool AsksCallers { get; init; }
 
-    /// <summary>True if a caller's common name is told to the layer above as a user. Only with <see cref="AsksCallers"/>.</summary>
+    /// <summary>
+    /// True if a client certificate's common name is used as the user name. It needs <see cref="AsksCallers"/>.
+    /// </summary>
     public bool NamesUsers { get; init; }
 
-    /// <summary>True if a called server may show any certificate: encryption against listeners only, none against impostors.</summary>
+    /// <summary>
+    /// True if a server's certificate is not verified. TLS then protects against eavesdropping, but not against
+    /// impersonation.
+    /// </summary>
     public bool TakesAnyServer { get; init; }
 
-    /// <summary>Common names of which the other side's certificate must have one. Empty: any.</summary>
+    /// <summary>The other side's certificate must have one of these common names. Empty allows any.</summary>
     public ImmutableArray<string> AllowedNames { get; init; } = [];
 
-    /// <summary>Host names or addresses of which the other side's certificate must be valid for one. Empty: any.</summary>
+    /// <summary>
+    /// The other side's certificate must be valid for one of these host names or addresses. Empty allows any.
+    /// </summary>
     public ImmutableArray<string> AllowedHosts { get; init; } = [];
 
     /// <summary>Versions of TLS. Default: 1.2 and 1.3.</summary>
@@ -56,19 +70,19 @@ public enum TlsFile
     /// <summary>The certificate.</summary>
     Certificate,
 
-    /// <summary>Its key.</summary>
+    /// <summary>The certificate's private key.</summary>
     Key,
 
-    /// <summary>The authorities.</summary>
+    /// <summary>The trusted certificate authorities.</summary>
     TrustedCa,
 
-    /// <summary>What they took back.</summary>
+    /// <summary>The certificate revocation list.</summary>
     Revocation,
 
-    /// <summary>The certificate for calling.</summary>
+    /// <summary>The client certificate for outgoing connections.</summary>
     CallerCertificate,
 
-    /// <summary>Its key.</summary>
+    /// <summary>The client certificate's private key.</summary>
     CallerKey,
 }
 
@@ -76,7 +90,7 @@ public enum TlsFile
 public sealed class TlsFileException : IOException
 {
     /// <summary>Creates the exception.</summary>
-    /// <param name="file">Which one.</param>
+    /// <param name="file">The file's role.</param>
     /// <param name="path">Its path.</param>
     /// <param name="defect">What is wrong, as the end of a sentence that starts with the path.</param>
     /// <param name="inner">The cause.</param>
@@ -88,7 +102,7 @@ public sealed class TlsFileException : IOException
         Defect = defect;
     }
 
-    /// <summary>Which one.</summary>
+    /// <summary>The file's role.</summary>
     public TlsFile File { get; }
 
     /// <summary>Its path.</summary>

@@ -6,12 +6,12 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Quorate.Node.Tls;
 
-/// <summary>Why the other side's certificate was not taken.</summary>
-/// <param name="Kind">One word, for counting and for limiting lines.</param>
-/// <param name="Text">For the operator.</param>
+/// <summary>The reason why the other side's certificate was rejected.</summary>
+/// <param name="Kind">A short label, for counting failures and limiting log lines.</param>
+/// <param name="Text">The message for the operator.</param>
 public readonly record struct TlsObjection(string Kind, string Text);
 
-/// <summary>What the files of <see cref="TlsIdentity"/> said when they were read. Immutable; any thread.</summary>
+/// <summary>The parsed certificates, keys and revocation list of a <see cref="TlsIdentity"/>. Immutable.</summary>
 internal sealed class TlsMaterial
 {
     // The suites of TLS 1.2 with forward secrecy and authenticated encryption. The platform would add CBC.
@@ -40,28 +40,30 @@ internal sealed class TlsMaterial
         _suites = Suites(options);
     }
 
-    /// <summary>Our certificate with its key and intermediates.</summary>
+    /// <summary>The server certificate, with its key and intermediates.</summary>
     public SslStreamCertificateContext Context { get; }
 
-    /// <summary>The same of what we show to those we call.</summary>
+    /// <summary>The client certificate for outgoing connections, with its key and intermediates.</summary>
     public SslStreamCertificateContext CallerContext { get; }
 
-    /// <summary>Of all files' contents.</summary>
+    /// <summary>The hash of the files' contents.</summary>
     public string Digest { get; }
 
     /// <summary>The revocation list; null if there is none.</summary>
     public RevocationList? Revoked { get; }
 
     /// <summary>Reads the files.</summary>
-    /// <exception cref="TlsFileException">One cannot be used.</exception>
+    /// <exception cref="TlsFileException">A file cannot be used.</exception>
     public static TlsMaterial Load(TlsIdentity options) => Parse(options, TlsContents.Read(options));
 
-    /// <summary>Makes sense of what was read.</summary>
+    /// <summary>Parses the contents of the files.</summary>
     /// <exception cref="TlsFileException">A file cannot be used.</exception>
     public static TlsMaterial Parse(TlsIdentity options, TlsContents contents) => new(options, contents);
 
-    /// <summary>What to accept a caller with. Not yet complete: the caller adds application protocols.</summary>
-    /// <param name="refused">Told why a caller's certificate is not taken; the handshake fails then.</param>
+    /// <summary>Returns the options for accepting a connection. The caller adds any application protocols.</summary>
+    /// <param name="refused">
+    /// Gets the reason if the client's certificate is rejected, which fails the handshake.
+    /// </param>
     /// <param name="accepted">Gets the other side's chain, if there is a revocation list.</param>
     public SslServerAuthenticationOptions ForServer(Action<TlsObjection> refused, Action<RemoteChain>? accepted) => new()
     {
@@ -71,16 +73,18 @@ internal sealed class TlsMaterial
         CipherSuitesPolicy = _suites,
         CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
         CertificateChainPolicy = TrustPath.Policy(_authorities),
-        // A session taken up again would not look at the certificate, though its authority may have been replaced meanwhile.
+        // A resumed session would skip the check of the client's certificate, whose CA may have been replaced since.
         AllowTlsResume = !_options.AsksCallers,
         RemoteCertificateValidationCallback = !_options.AsksCallers
             ? null
             : (_, certificate, chain, errors) => Judge(certificate, chain, errors, host: null, refused, accepted),
     };
 
-    /// <summary>What to call a server with.</summary>
-    /// <param name="host">Name or address that was called; the server's certificate must be for it.</param>
-    /// <param name="refused">Told why the server's certificate is not taken; the handshake fails then.</param>
+    /// <summary>Returns the options for connecting to a server.</summary>
+    /// <param name="host">The host name or IP address for which the server's certificate must be valid.</param>
+    /// <param name="refused">
+    /// Gets the reason if the server's certificate is rejected, which fails the handshake.
+    /// </param>
     /// <param name="accepted">Gets the other side's chain, if there is a revocation list.</param>
     public SslClientAuthenticationOptions ForClient(
         string host, Action<TlsObjection> refused, Action<RemoteChain>? accepted) => new()
@@ -96,7 +100,7 @@ internal sealed class TlsMaterial
                 _options.TakesAnyServer || Judge(certificate, chain, errors, host, refused, accepted),
         };
 
-    /// <summary>The periods of validity of our certificates and of the authority.</summary>
+    /// <summary>Returns the validity periods of this side's certificates and of the CA.</summary>
     public IEnumerable<CertificateValidity> Validities(string side)
     {
         yield return new(side, "server", _options.CertificateFile, FirstToExpire(Context));
@@ -107,7 +111,7 @@ internal sealed class TlsMaterial
 
         if (_authorities is null) { yield break; }
 
-        // A bundle may keep an authority that has been replaced. Our issuer counts, or else the one that lasts longest.
+        // A bundle may still contain a replaced CA. This reports our issuer, or else the CA that expires last.
         string issuer = (Context.IntermediateCertificates.LastOrDefault() ?? Context.TargetCertificate).Issuer;
         yield return new(
             side, "ca", _options.TrustedCaFile!, _authorities.MaxBy(one => (one.Subject == issuer, one.NotAfter))!);
@@ -116,7 +120,9 @@ internal sealed class TlsMaterial
             chain.IntermediateCertificates.Prepend(chain.TargetCertificate).MinBy(static one => one.NotAfter)!;
     }
 
-    /// <summary>True if the certificate names the host; a common name that looks like one does not count, as in Go.</summary>
+    /// <summary>
+    /// True if a subject alternative name matches the host. As in Go, the common name does not count.
+    /// </summary>
     public static bool IsFor(X509Certificate2 certificate, string host)
     {
         try
@@ -125,7 +131,7 @@ internal sealed class TlsMaterial
         }
         catch (Exception e) when (e is ArgumentException or CryptographicException)
         {
-            return false; // No host name, or an extension that cannot be read.
+            return false; // The host is not a valid name, or the extension is malformed.
         }
     }
 
@@ -170,7 +176,7 @@ internal sealed class TlsMaterial
             return new TlsObjection("wrong-host", $"{who} is not for {host}; it is for {HostsOf(certificate)}");
         }
 
-        // An authority that was taken back vouches for nobody.
+        // A revoked issuer invalidates all certificates below it.
         if (Revoked is not null && path.Certificates.FirstOrDefault(Revoked.Has) is { } revoked)
         {
             string which = revoked.RawData.AsSpan().SequenceEqual(certificate.RawData)
@@ -190,7 +196,7 @@ internal sealed class TlsMaterial
             : new TlsObjection("host-not-allowed", $"{who} is for {HostsOf(certificate)}, which is not allowed");
     }
 
-    // The platform takes one list for all versions; without the suites of 1.3 it would switch 1.3 off.
+    // .NET takes one list for all versions, and would disable TLS 1.3 if the list lacked its suites.
     private static CipherSuitesPolicy? Suites(TlsIdentity options) => Platform.IsWindows
         ? null
         : new CipherSuitesPolicy(

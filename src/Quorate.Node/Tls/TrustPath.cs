@@ -5,16 +5,18 @@ using System.Security.Cryptography.X509Certificates;
 namespace Quorate.Node.Tls;
 
 /// <summary>
-/// The way from a certificate to one of a file of authorities. As in Go, each certificate of the file may be its end: a root, an
-/// authority that a root issued, the certificate itself. Quorate.Client compiles this file too: there is one rule of who is trusted.
+/// The chain from a certificate to a trust anchor in the CA file. As in Go, any certificate in that file is an anchor:
+/// a root, an intermediate CA, or the certificate itself. Quorate.Client compiles this file too, so that clients and
+/// servers follow the same rule.
 /// </summary>
 /// <remarks>
-/// .NET ends chains at self-signed certificates alone, and its flag AllowUnknownCertificateAuthority also takes a chain that leads nowhere.
-/// So the chain that it built is read here: up to the first certificate of the file nothing may be wrong; what follows counts for nothing.
+/// .NET ends chains only at self-signed certificates, and its flag AllowUnknownCertificateAuthority also accepts a
+/// chain without any anchor. This class therefore inspects the chain that .NET has built. It must have no error up to
+/// the first certificate from the file, and the rest is ignored.
 /// </remarks>
 internal sealed class TrustPath
 {
-    // What a chain has that does not end at a self-signed certificate of the file.
+    // The status flags of a chain that does not end at a self-signed certificate from the file.
     private const X509ChainStatusFlags NoTrustedRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
 
     private readonly X509ChainStatusFlags _flaws;
@@ -25,12 +27,15 @@ internal sealed class TrustPath
         _flaws = flaws;
     }
 
-    /// <summary>The certificate, those between, and the trusted one.</summary>
+    /// <summary>The leaf certificate, any intermediates, and the anchor.</summary>
     public IReadOnlyList<X509Certificate2> Certificates { get; }
 
     private bool IsGood => _flaws == X509ChainStatusFlags.NoError;
 
-    /// <summary>What .NET has to build chains by, for <see cref="Find"/> to read them. Without authorities nobody is trusted, least of all the machine's.</summary>
+    /// <summary>
+    /// Returns the policy with which .NET must build chains for <see cref="Find"/>. Without authorities, nothing is
+    /// trusted, not even the system's trust store.
+    /// </summary>
     public static X509ChainPolicy Policy(X509Certificate2Collection? authorities)
     {
         var policy = new X509ChainPolicy
@@ -43,7 +48,10 @@ internal sealed class TrustPath
         return policy;
     }
 
-    /// <summary>Makes a client take the servers that these authorities vouch for, and say why it does not take another.</summary>
+    /// <summary>
+    /// Makes a client accept only servers with a certificate from these authorities, and report why it rejects any
+    /// other.
+    /// </summary>
     public static void Demand(SslClientAuthenticationOptions options, X509Certificate2Collection authorities)
     {
         options.CertificateChainPolicy = Policy(authorities);
@@ -52,10 +60,14 @@ internal sealed class TrustPath
             || (ServerObjection((SslStream)stream, certificate as X509Certificate2, chain, errors) is { } text ? throw new AuthenticationException(text) : true);
     }
 
-    /// <summary>The way to a trusted certificate; if there is none, the one that .NET went.</summary>
-    /// <param name="certificate">Whose it is.</param>
-    /// <param name="built">What .NET made of it, by <see cref="Policy"/> and with what the other side sent.</param>
-    /// <param name="errors">What .NET says of it.</param>
+    /// <summary>
+    /// Returns a valid chain to an anchor or, if there is none, the chain that .NET built, with its errors.
+    /// </summary>
+    /// <param name="certificate">The leaf certificate.</param>
+    /// <param name="built">
+    /// The chain that .NET built with <see cref="Policy"/> and the certificates that the other side sent.
+    /// </param>
+    /// <param name="errors">The errors that .NET reported.</param>
     public static TrustPath Find(X509Certificate2 certificate, X509Chain built, SslPolicyErrors errors)
     {
         if (!errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)) { return new TrustPath(built.ChainElements, X509ChainStatusFlags.NoError); }
@@ -63,7 +75,7 @@ internal sealed class TrustPath
         TrustPath first = Read(built, authorities);
         if (first.IsGood) { return first; }
 
-        // Of several authorities with one name .NET tries one, which need not be the one that signed.
+        // If several CAs have the same name, .NET tries only one, which need not be the signer.
         X509Certificate2[] children = [certificate, .. built.ChainPolicy.ExtraStore];
         foreach (X509Certificate2 authority in authorities.Where(a => children.Any(c => Same(c.IssuerName.RawData, a.SubjectName.RawData))))
         {
@@ -78,7 +90,9 @@ internal sealed class TrustPath
         return first;
     }
 
-    /// <summary>What speaks against the certificate, in a word for counting and in a sentence; null if it is trusted.</summary>
+    /// <summary>
+    /// Returns the reason why the certificate is rejected, as a label and a message; null if it is trusted.
+    /// </summary>
     public (string Kind, string Text)? Objection()
     {
         if (IsGood) { return null; }
@@ -125,7 +139,8 @@ internal sealed class TrustPath
     private static X509ChainStatusFlags FlawsOf(IEnumerable<X509ChainElement> elements) =>
         elements.SelectMany(static e => e.ChainElementStatus).Aggregate(X509ChainStatusFlags.NoError, static (all, status) => all | status.Status);
 
-    // OpenSSL looks at neither of these where a chain ends without a root; Go does (crypto/x509, Certificate.Verify).
+    // OpenSSL checks neither the dates nor the CA flag of the last certificate in a chain without a root. Go does
+    // (crypto/x509, Certificate.Verify).
     private static X509ChainStatusFlags FlawsOfEnd(X509Certificate2 certificate, bool hasIssued)
     {
         DateTime now = DateTime.Now;
