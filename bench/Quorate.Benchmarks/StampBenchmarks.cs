@@ -46,9 +46,9 @@ public class StampBenchmarks
     [Benchmark]
     public RequestTimes? Told()
     {
-        _times.TellsAll = true;
+        _times.TimesAll = true;
         RequestTimes? times = Turns(requests: 1);
-        _times.TellsAll = false;
+        _times.TimesAll = false;
         return times;
     }
 

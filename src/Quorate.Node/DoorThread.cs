@@ -37,7 +37,7 @@ public static class DoorThread
     private static bool _runsLoop;
 
     private const int MaxInlineBytes = 128 * 1024;
-    private const int MostTurns = 16; // Per call of DoOwed, so that busy clients cannot hold the thread forever.
+    private const int MaxTurns = 16; // Per call of DoOwed, so that busy clients cannot hold the thread forever.
 
     /// <summary>
     /// True while the door has more requests ready. The thread then wakes the loop and submits the next request, so
@@ -102,12 +102,12 @@ public static class DoorThread
             {
                 WakeDeferred(); // The system loop's fsync and replies must not wait for a data loop's turn.
                 _owedTurn = null;
-                if (turns++ < MostTurns) { loop.Help(); }
+                if (turns++ < MaxTurns) { loop.Help(); }
                 else { loop.LeaveHelp(); }
             }
             else if (_deferred?.TryDequeue(out NodeLoop? data) == true)
             {
-                if (data.Inbox.HelpOrWake(mayHelp: turns++ < MostTurns)) { data.Help(); }
+                if (data.Inbox.HelpOrWake(mayHelp: turns++ < MaxTurns)) { data.Help(); }
             }
             else if (_owed is { } log)
             {
@@ -163,7 +163,7 @@ public static class DoorThread
     public static void WillWait()
     {
         ProposalBurst.Post();
-        BriefAnswers.NoteWait();
+        InlineReplies.NoteWait();
         if (_waits is null) { return; }
         LeaveLoops();
         if (_owed is { } log)

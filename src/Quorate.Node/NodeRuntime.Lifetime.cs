@@ -60,7 +60,7 @@ public sealed partial class NodeRuntime
         _loops.Prepare(_core, _network, _sync, _jobs);
         _space.Start(Supervisor, TimeSpan.FromSeconds(1));
         _core.DiskNearlyFull = _space.IsNearlyFull;
-        _directory.Look();
+        _directory.Check();
         foreach (PeerAddress peer in _options.Peers)
         {
             if (peer.Node != Node) { _network.SetPeer(peer); }
@@ -73,8 +73,8 @@ public sealed partial class NodeRuntime
         _jobs.Start();
         _loops.Start();
         _network.Start();
-        _loopChecks = Supervisor.Every("loop-watch", TimeSpan.FromSeconds(1), _health.CheckLoop);
-        _directoryChecks = Supervisor.Every("directory-watch", TimeSpan.FromSeconds(1), _directory.Look);
+        _loopChecks = Supervisor.Every("loop-watch", TimeSpan.FromSeconds(1), _health.CheckLoops);
+        _directoryChecks = Supervisor.Every("directory-watch", TimeSpan.FromSeconds(1), _directory.Check);
     }
 
     // Halts the node permanently, from any thread. Once the loops halt, nothing is acknowledged or sent.
@@ -102,12 +102,12 @@ public sealed partial class NodeRuntime
         lock (_stopGate)
         {
             _isStopping = true;
-            return _stopped ??= OnThreadOfItsOwn(() => StopThreads(isGraceful));
+            return _stopped ??= OnNewThread(() => StopThreads(isGraceful));
         }
     }
 
     // Stopping joins the node's threads, so it must not run on the caller's thread, which may be one of them.
-    private static Task OnThreadOfItsOwn(Action action)
+    private static Task OnNewThread(Action action)
     {
         try
         {
@@ -124,7 +124,7 @@ public sealed partial class NodeRuntime
     {
         long until = Environment.TickCount64 + (long)_options.StopTimeout.TotalMilliseconds;
         _space.Dispose();
-        _pace.Dispose();
+        _limiter.Dispose();
         _loopChecks?.Dispose();
         _directoryChecks?.Dispose();
         _directory.Dispose();
@@ -138,8 +138,8 @@ public sealed partial class NodeRuntime
         if (wasGraceful) { _network.Close(TimeSpan.FromSeconds(1)); }
         else { _network.Dispose(); }
 
-        bool isQuiet = _jobs.Stop(Left(until) + TimeSpan.FromSeconds(1)) & _sync.Stop(Left(until) + TimeSpan.FromSeconds(1)) & loopEnded;
-        wasGraceful &= isQuiet && !_loops.HasFailed; // The final fsync may have failed after the loops ended.
+        bool threadsEnded = _jobs.Stop(Left(until) + TimeSpan.FromSeconds(1)) & _sync.Stop(Left(until) + TimeSpan.FromSeconds(1)) & loopEnded;
+        wasGraceful &= threadsEnded && !_loops.HasFailed; // The final fsync may have failed after the loops ended.
         if (wasGraceful)
         {
             // Closing the log marks all of its records as synced, so it must not be closed after a failure.
@@ -154,11 +154,11 @@ public sealed partial class NodeRuntime
         }
 
         _log.Write(
-            isQuiet ? LogSeverity.Info : LogSeverity.Warning, "node-stopped", new("node", Node.ToString()),
+            threadsEnded ? LogSeverity.Info : LogSeverity.Warning, "node-stopped", new("node", Node.ToString()),
             new("graceful", wasGraceful ? "yes" : "no"));
 
         // The lock is kept while any thread of this node may still write to the directory.
-        if (isQuiet) { _lock.Dispose(); }
+        if (threadsEnded) { _lock.Dispose(); }
     }
 
     private void Abandon()

@@ -52,10 +52,10 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     private readonly WriteAheadLog _wal;
     private readonly SyncThread _sync;
     private readonly JobThreads _jobs;
-    private readonly JobPace _pace;
-    private readonly SpaceWatch _space;
+    private readonly JobRateLimiter _limiter;
+    private readonly SpaceMonitor _space;
     private readonly NodeHealth _health;
-    private readonly DirectoryWatch _directory;
+    private readonly DirectoryMonitor _directory;
     private readonly LineLimiter _descriptorLines = new(TimeSpan.FromMinutes(1));
     private IDisposable? _loopChecks;
     private IDisposable? _directoryChecks;
@@ -83,7 +83,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
                 // but the handshake reveals it, so the session is a separate random number.
                 _core = NodeCore.Open(
                     Unlock(surroundings.Files?.Invoke(disk.Root) ?? disk),
-                    WithSpace(options.Node) with { Together = DoTogether, Wal = FitLog(options.Node.Wal, disk) },
+                    WithSpace(options.Node) with { Together = RunInParallel, Wal = FitLog(options.Node.Wal, disk) },
                     index => _loops.All[index], PeerHandshake.NewNonce(), new Prng(PeerHandshake.NewNonce()), out _wal);
             }
             catch
@@ -98,18 +98,18 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             throw;
         }
 
-        _pace = new JobPace(options.SyncTarget, _syncLatency, PressureOfMerges);
-        _sync = new SyncThread(_wal, new(options.Node), _syncLatency, _pace, Persisted, Fail);
-        _jobs = new JobThreads(options.JobThreads, _loops.JobDone, _pace);
+        _limiter = new JobRateLimiter(options.SyncTarget, _syncLatency, CompactionPressure);
+        _sync = new SyncThread(_wal, new(options.Node), _syncLatency, _limiter, Persisted, Fail);
+        _jobs = new JobThreads(options.JobThreads, _loops.JobDone, _limiter);
         Func<DiskSpace> measure = surroundings.Space ?? (() => disk.Reserve.Refill(disk.Space(), options.ReserveBytes));
-        _space = new SpaceWatch(
+        _space = new SpaceMonitor(
             options.ReserveBytes, measure, log, isNearlyFull => Post(core => core.DiskNearlyFull = isNearlyFull))
         {
             LevelChanged = level => Post(core => core.Space = level),
         };
         _health = new NodeHealth(_core, _loops, _space, Supervisor, log);
-        _directory = new DirectoryWatch(disk.Root, _core, _wal, Fail);
-        disk.Reserve.Refused = _space.LookSoon;
+        _directory = new DirectoryMonitor(disk.Root, _core, _wal, Fail);
+        disk.Reserve.Refused = _space.MeasureSoon;
         disk.WaitForDescriptor = WaitForDescriptor;
     }
 
@@ -173,11 +173,11 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
 
     // Runs the actions in parallel. A node that opens thousands of shards spends half of that time waiting for the
     // disk.
-    private static void DoTogether(IReadOnlyList<Action> works)
+    private static void RunInParallel(IReadOnlyList<Action> actions)
     {
         try
         {
-            Parallel.ForEach(works, new ParallelOptions { MaxDegreeOfParallelism = 2 * Environment.ProcessorCount }, static work => work());
+            Parallel.ForEach(actions, new ParallelOptions { MaxDegreeOfParallelism = 2 * Environment.ProcessorCount }, static work => work());
         }
         catch (AggregateException failures)
         {
@@ -501,10 +501,10 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// </summary>
     public bool TimesAll
     {
-        get => _loops.System.Guard.Times.TellsAll;
+        get => _loops.System.Guard.Times.TimesAll;
         set
         {
-            foreach (NodeLoop loop in _loops.All) { loop.Guard.Times.TellsAll = value; }
+            foreach (NodeLoop loop in _loops.All) { loop.Guard.Times.TimesAll = value; }
         }
     }
 
@@ -587,8 +587,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         return new NodeCounters(
             _syncLatency.Read(), syncBatches, syncBytes, inboxes.Sum(static inbox => inbox.Requests),
             inboxes.Sum(static inbox => inbox.Bytes), waiting, running, loops.Sum(static loop => loop.Turns),
-            _loops.All.Max(static loop => loop.SkippedTicks), _space.FreeBytes, _space.IsNearlyFull, _pace.Rate,
-            _pace.Waited,
+            _loops.All.Max(static loop => loop.SkippedTicks), _space.FreeBytes, _space.IsNearlyFull, _limiter.Rate,
+            _limiter.Waited,
             [.. _network.Links.Values.Select(link => Counters(link.Peer, link.Counts) with { RoundTrips = _roundTrips.Look(link.Peer, link.RoundTrip) })])
         {
             LoopCpuTime = new(loops.Sum(static loop => loop.CpuTime.Ticks)),
@@ -601,7 +601,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     }
 
     // On a nearly full disk, writes wait for the space that compactions free.
-    private int PressureOfMerges() => _space.IsNearlyFull ? PaceTuner.UrgentPressure : _loops.MostPressure;
+    private int CompactionPressure() => _space.IsNearlyFull ? RateTuner.UrgentPressure : _loops.MaxPressure;
 
     private ValueTask<ProposeResult> Propose(
         ShardId shard, ReadOnlyMemory<byte> command, ProposalBuffers? buffers, CancellationToken cancellationToken, CommandIdentity? identity = null)

@@ -14,7 +14,7 @@ internal static class ServerThreads
     /// </summary>
     public const int PerCore = 8;
 
-    private const int Least = 8; // For the sockets and the pool together, in addition to Others.
+    private const int MinShared = 8; // For the sockets and the pool together, in addition to Others.
     private const int MinJobs = 2;
     private const int MaxJobs = 8;
 
@@ -35,13 +35,13 @@ internal static class ServerThreads
     private static int Others => 24 + Cores + (Jobs - MinJobs) + LoopsFor(Cores) - 1;
 
     /// <summary>The maximum number of threads in one group that serves sockets.</summary>
-    public static int MostAtSockets { get; private set; } = PerCore * Cores;
+    public static int MaxAtSockets { get; private set; } = PerCore * Cores;
 
     /// <summary>True if the system allows a second such group, so that <c>default</c> can have its own.</summary>
     public static bool AllowsTwoSocketGroups { get; private set; } = true;
 
     // This is more than is normally useful, so that a hanging disk does not soon block the whole pool.
-    private static int MostInPool => Math.Max(64, 2 * PerCore * Cores);
+    private static int MaxInPool => Math.Max(64, 2 * PerCore * Cores);
 
     /// <summary>
     /// Tests how many threads the system allows, and sets the limits for the sockets and the thread pool. The runtime
@@ -51,9 +51,9 @@ internal static class ServerThreads
     /// <exception cref="IOException">The system allows too few threads to run a server.</exception>
     public static void Prepare(INodeLog log)
     {
-        int wanted = Others + (2 * MostAtSockets) + MostInPool;
+        int wanted = Others + (2 * MaxAtSockets) + MaxInPool;
         int allowed = CountAllowed(wanted, static thread => thread.UnsafeStart());
-        (MostAtSockets, int inPool) = Share(allowed);
+        (MaxAtSockets, int inPool) = Share(allowed);
         AllowsTwoSocketGroups = allowed == wanted;
         if (allowed < wanted)
         {
@@ -64,25 +64,25 @@ internal static class ServerThreads
 
         // Requests read from the disk on pool threads. With the default of one thread per core, a few such reads would
         // block all other requests.
-        ThreadPool.GetMinThreads(out _, out int leastOthers);
-        ThreadPool.GetMaxThreads(out _, out int mostOthers);
-        ThreadPool.SetMinThreads(Math.Min(PerCore * Cores, inPool), leastOthers);
-        ThreadPool.SetMaxThreads(inPool, mostOthers);
+        ThreadPool.GetMinThreads(out _, out int minIoThreads);
+        ThreadPool.GetMaxThreads(out _, out int maxIoThreads);
+        ThreadPool.SetMinThreads(Math.Min(PerCore * Cores, inPool), minIoThreads);
+        ThreadPool.SetMaxThreads(inPool, maxIoThreads);
     }
 
     /// <summary>
     /// Starts threads that all run at once, and then ends them. Only such a trial covers every kind of limit.
     /// </summary>
-    /// <param name="most">The maximum number of threads to start.</param>
+    /// <param name="max">The maximum number of threads to start.</param>
     /// <param name="start">Starts a thread, or throws as <see cref="Thread.Start()"/> does.</param>
     /// <returns>The number of threads that started.</returns>
-    public static int CountAllowed(int most, Action<Thread> start)
+    public static int CountAllowed(int max, Action<Thread> start)
     {
         using var end = new ManualResetEventSlim();
-        var started = new List<Thread>(most);
+        var started = new List<Thread>(max);
         try
         {
-            while (started.Count < most)
+            while (started.Count < max)
             {
                 var thread = new Thread(end.Wait) { IsBackground = true };
                 start(thread);
@@ -111,9 +111,9 @@ internal static class ServerThreads
     public static (int AtSockets, int InPool) Share(int allowed)
     {
         int left = allowed - Others;
-        if (left < Least) { throw new IOException($"the system allows only {allowed} more threads, and a server needs {Others + Least}; {HowToAllowMore}"); }
+        if (left < MinShared) { throw new IOException($"the system allows only {allowed} more threads, and a server needs {Others + MinShared}; {HowToAllowMore}"); }
         int atSockets = Math.Min(PerCore * Cores, left / 3);
-        return (atSockets, Math.Min(MostInPool, left - atSockets));
+        return (atSockets, Math.Min(MaxInPool, left - atSockets));
     }
 
     private const string HowToAllowMore = "raise pids.max of the container, TasksMax of the service or ulimit -u of the user";

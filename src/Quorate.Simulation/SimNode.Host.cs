@@ -349,7 +349,7 @@ public sealed partial class SimNode
         return micros;
     }
 
-    // Once a second, as SpaceWatch: a tenth of the disk is kept free, and a quarter more is needed to go back.
+    // Once a second, as SpaceMonitor: a tenth of the disk is kept free, and a quarter more is needed to go back.
     private void LookAtSpace()
     {
         if (Disk.QuotaBytes != long.MaxValue || _core!.DiskNearlyFull)

@@ -8,7 +8,7 @@ internal sealed class ClusterLog(Action<string>? output)
 {
     private const int Most = 20_000; // Of a test that runs for hours, the last ones.
 
-    private readonly LineForm _form = new(LogFormat.Logfmt, TimeProvider.System);
+    private readonly LineFormatter _form = new(LogFormat.Logfmt, TimeProvider.System);
     private readonly Queue<string> _lines = new();
 
     /// <summary>The log of one node, whose name each line begins with.</summary>

@@ -43,7 +43,7 @@ internal sealed class NodeLinks(NodePlace[] places)
     public PeerOptions Control(int node, PeerOptions links) => links with
     {
         // Who was cut off is found again soon.
-        ReconnectMost = TimeSpan.FromMilliseconds(100),
+        MaxReconnectDelay = TimeSpan.FromMilliseconds(100),
         Streams = (socket, dialed) =>
         {
             Stream stream = links.Streams(socket, dialed);

@@ -461,7 +461,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
             }
 
             _next = (action, state);
-            if (followsAnswers && BriefAnswers.TryFollow(this)) { return; }
+            if (followsAnswers && InlineReplies.TryFollow(this)) { return; }
             System.Threading.ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
         }
 

@@ -204,7 +204,7 @@ internal sealed class SocketThreads : IDisposable
     {
         lock (_threads)
         {
-            if (_threads.Count >= ServerThreads.MostAtSockets || _isEnding) { return; }
+            if (_threads.Count >= ServerThreads.MaxAtSockets || _isEnding) { return; }
             var thread = new Thread(Run) { IsBackground = true, Name = _name };
             try
             {

@@ -40,7 +40,7 @@ public sealed class DataDirectoryLock : IDisposable
     public static DataDirectoryLock Take(string root)
     {
         string path = Path.Combine(root, FileName);
-        if (Platform.IsWindows) { return new DataDirectoryLock(OpenAlone(root, path)); }
+        if (Platform.IsWindows) { return new DataDirectoryLock(OpenExclusive(root, path)); }
 
         // The class library is avoided here, because it takes its own lock on each file that it opens.
         SafeFileHandle file = Libc.OpenOrCreate(path);
@@ -110,7 +110,7 @@ public sealed class DataDirectoryLock : IDisposable
 
     // On Windows, the sharing mode is the lock. No other process can open this file for writing until it is closed,
     // which also happens in a crash.
-    private static SafeFileHandle OpenAlone(string root, string path)
+    private static SafeFileHandle OpenExclusive(string root, string path)
     {
         SafeFileHandle? file = null;
         try

@@ -14,9 +14,9 @@ internal sealed class DiskWaits
     private const int Seldom = Whole / 8;
     private const int Smoothing = 64;
     // Probes are rare, and half a second of them must be enough to detect a change.
-    private const int LeftOutSmoothing = 8;
+    private const int ProbeSmoothing = 8;
 
-    private static readonly long BetweenLeftOut = Stopwatch.Frequency / 20;
+    private static readonly long ProbeInterval = Stopwatch.Frequency / 20;
 
     // A read counts as a wait above 20 us. A read from the page cache takes about 3 us. One from the disk takes 40 us
     // on a virtual machine, and 10 us on the fastest disks, where waiting matters little.
@@ -25,29 +25,29 @@ internal sealed class DiskWaits
     // These fields are estimates, so threads may overwrite each other's updates.
     private volatile bool _areFrequent;
     private int _share; // The moving average of the sampled reads that waited, out of Whole.
-    private long _nextLeftOut;
-    private long _leftOut = -1;
+    private long _nextProbe;
+    private long _probeOffset = -1;
 
     public bool AreFrequent => _areFrequent;
 
     /// <summary>Returns true if a read may be prefetched, and false if it is to serve as a probe.</summary>
     /// <param name="offset">The read's offset in its file, which identifies it well enough.</param>
     /// <param name="now">A <see cref="Stopwatch"/> timestamp.</param>
-    public bool MayName(long offset, long now)
+    public bool MayPrefetch(long offset, long now)
     {
-        if (now < _nextLeftOut) { return true; }
-        _nextLeftOut = now + BetweenLeftOut;
-        _leftOut = offset;
+        if (now < _nextProbe) { return true; }
+        _nextProbe = now + ProbeInterval;
+        _probeOffset = offset;
         return false;
     }
 
     /// <summary>Records the duration of a read, in <see cref="Stopwatch"/> ticks.</summary>
     public void Note(long offset, long elapsed)
     {
-        bool wereNamed = _areFrequent;
-        if (wereNamed && offset != _leftOut) { return; }
+        bool werePrefetched = _areFrequent;
+        if (werePrefetched && offset != _probeOffset) { return; }
         int share = _share;
-        share += ((elapsed > Wait ? Whole : 0) - share) / (wereNamed ? LeftOutSmoothing : Smoothing);
+        share += ((elapsed > Wait ? Whole : 0) - share) / (werePrefetched ? ProbeSmoothing : Smoothing);
         _share = share;
         if (share >= Often) { _areFrequent = true; }
         else if (share <= Seldom) { _areFrequent = false; }

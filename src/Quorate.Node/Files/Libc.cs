@@ -144,16 +144,16 @@ internal static partial class Libc
     public static long MillisecondsSinceStart() => Platform.IsWindows
         // This counter keeps running while the machine sleeps.
         ? Stopwatch.GetTimestamp() / (Stopwatch.Frequency / 1000)
-        : ByKernel(Platform.Numbers.BootClock).Ticks / TimeSpan.TicksPerMillisecond;
+        : ReadClock(Platform.Numbers.BootClock).Ticks / TimeSpan.TicksPerMillisecond;
 
     /// <summary>This thread's CPU time. Windows counts it too coarsely, so elapsed time is used there.</summary>
     public static TimeSpan ThreadTime() =>
-        Platform.IsWindows ? Stopwatch.GetElapsedTime(0) : ByKernel(Platform.Numbers.ThreadClock);
+        Platform.IsWindows ? Stopwatch.GetElapsedTime(0) : ReadClock(Platform.Numbers.ThreadClock);
 
     // This is not inlined, because an import without a GC transition is bound as soon as its caller is compiled, which
     // would fail on Windows.
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static unsafe TimeSpan ByKernel(int clock)
+    private static unsafe TimeSpan ReadClock(int clock)
     {
         TimeSpec time;
         Invariant.Holds(GetTime(clock, &time) == 0, $"the system has no clock of kind {clock}");

@@ -2,23 +2,23 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Node.Files;
 
-// A read-only file. FileRoom may close its descriptor while no thread reads it.
+// A read-only file. FileHandleCache may close its descriptor while no thread reads it.
 internal sealed class ReadFile : RealFile
 {
-    private readonly FileRoom _room;
+    private readonly FileHandleCache _cache;
     private SafeFileHandle? _handle; // Null while the descriptor is closed.
     private int _readers;
     private bool _wasRead = true;
 
-    public ReadFile(string path, SafeFileHandle handle, DiskWaits waits, FileRoom room)
+    public ReadFile(string path, SafeFileHandle handle, DiskWaits waits, FileHandleCache cache)
         : base(path, handle, waits)
     {
-        (_handle, _room) = (handle, room);
-        Place = new(this);
+        (_handle, _cache) = (handle, cache);
+        ListNode = new(this);
     }
 
-    // This file's node in FileRoom's list of files that may be closed.
-    public LinkedListNode<ReadFile> Place { get; }
+    // This file's node in FileHandleCache's list of files that may be closed.
+    public LinkedListNode<ReadFile> ListNode { get; }
 
     // Distinguishes this file from others with the same path.
     public long Number { get; set; }
@@ -29,8 +29,8 @@ internal sealed class ReadFile : RealFile
         set => Volatile.Write(ref _handle, value);
     }
 
-    // Closes the descriptor, under FileRoom's lock. Returns false if the file is being read, or was read since the last
-    // attempt.
+    // Closes the descriptor, under FileHandleCache's lock. Returns false if the file is being read, or was
+    // read since the last attempt.
     public bool TryClose()
     {
         if (_wasRead)
@@ -43,7 +43,7 @@ internal sealed class ReadFile : RealFile
         SafeFileHandle? handle = Interlocked.Exchange(ref _handle, null);
         if (Volatile.Read(ref _readers) > 0)
         {
-            Handle = handle; // A reader that found no handle waits for FileRoom's lock, and then gets this one.
+            Handle = handle; // A reader that found no handle waits for FileHandleCache's lock, and then gets this one.
             return false;
         }
 
@@ -53,7 +53,7 @@ internal sealed class ReadFile : RealFile
 
     public override void Dispose()
     {
-        _room.Remove(this);
+        _cache.Remove(this);
         Handle?.Dispose();
         base.Dispose();
     }
@@ -65,7 +65,7 @@ internal sealed class ReadFile : RealFile
         if (Handle is { } open) { return open; }
         try
         {
-            return _room.Open(this);
+            return _cache.Open(this);
         }
         catch
         {

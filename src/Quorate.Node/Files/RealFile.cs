@@ -47,7 +47,7 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
             }
 
             // Compactions read sequentially, which the kernel prefetches, so their reads are not sampled.
-            if (buffer.Length <= SmallBytes && Loop.JobPace.Current is null) { waits.Note(offset, Stopwatch.GetTimestamp() - begin); }
+            if (buffer.Length <= SmallBytes && Loop.JobRateLimiter.Current is null) { waits.Note(offset, Stopwatch.GetTimestamp() - begin); }
             return total;
         }
         catch (Exception e) when (DiskExceptions.IsDiskError(e)) { throw DiskExceptions.FromException(e, "read", Path); }
@@ -74,12 +74,12 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
     public void Prefetch(long offset, long length)
     {
         if (!Platform.HasFileAdvice) { return; }
-        if (waits.MayName(offset, Stopwatch.GetTimestamp())) { Advise(offset, length, Libc.WillNeed); }
+        if (waits.MayPrefetch(offset, Stopwatch.GetTimestamp())) { Advise(offset, length, Libc.WillNeed); }
     }
 
     public void Write(long offset, ReadOnlySpan<byte> bytes)
     {
-        Loop.JobPace.Current?.Take(bytes.Length);
+        Loop.JobRateLimiter.Current?.Take(bytes.Length);
 
         // RandomAccess.Write continues after a short write, and reports its errors.
         int? releases = reserve?.Releases;

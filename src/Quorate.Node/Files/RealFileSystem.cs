@@ -39,20 +39,20 @@ public sealed class RealFileSystem : IFileSystem
 
     private readonly string _root;
     private readonly DiskWaits _waits = new();
-    private readonly FileRoom _room;
+    private readonly FileHandleCache _handles;
 
     /// <summary>Opens a data directory. If it does not exist, it is created with access for its owner only.</summary>
     /// <param name="root">Path of the directory, absolute or relative to the current one.</param>
     /// <exception cref="DiskException">It cannot be created, or is not a directory.</exception>
     public RealFileSystem(string root)
-        : this(root, OpenFiles.Most() is > 0 and var most ? most / ReadPart : long.MaxValue)
+        : this(root, OpenFiles.Limit() is > 0 and var limit ? limit / ReadPart : long.MaxValue)
     {
     }
 
     /// <summary>Opens a data directory, with a limit on the descriptors of read-only files.</summary>
-    internal RealFileSystem(string root, long mostRead)
+    internal RealFileSystem(string root, long maxReadFiles)
     {
-        _room = new(mostRead, path => OpenHandle(path, FileMode.Open, FileAccess.Read, isReopened: true));
+        _handles = new(maxReadFiles, path => OpenHandle(path, FileMode.Open, FileAccess.Read, isReopened: true));
         if (!Platform.IsSupported)
         {
             throw new PlatformNotSupportedException(
@@ -147,11 +147,11 @@ public sealed class RealFileSystem : IFileSystem
     {
         if (mode == OpenMode.Read)
         {
-            var file = new ReadFile(path, OpenHandle(path, FileMode.Open, FileAccess.Read), _waits, _room)
+            var file = new ReadFile(path, OpenHandle(path, FileMode.Open, FileAccess.Read), _waits, _handles)
             {
                 Syncs = Syncs,
             };
-            _room.Add(file);
+            _handles.Add(file);
             return file;
         }
 
@@ -211,7 +211,7 @@ public sealed class RealFileSystem : IFileSystem
     public void DeleteDirectory(string path)
     {
         if (path is "" or ".") { throw new ArgumentException("the data directory itself is never deleted", nameof(path)); }
-        _room.Keep(path);
+        _handles.Pin(path);
         try
         {
             if (Platform.IsWindows) { WindowsFiles.DeleteDirectory(Full(path), path); }
@@ -224,7 +224,7 @@ public sealed class RealFileSystem : IFileSystem
     /// <inheritdoc/>
     public void Delete(string path)
     {
-        _room.Keep(path);
+        _handles.Pin(path);
 
         // File.Delete is avoided, because it succeeds if the file does not exist.
         if (Platform.IsWindows) { WindowsFiles.Delete(Full(path), path); }
@@ -234,8 +234,8 @@ public sealed class RealFileSystem : IFileSystem
     /// <inheritdoc/>
     public void Rename(string from, string to)
     {
-        _room.Keep(from);
-        _room.Keep(to);
+        _handles.Pin(from);
+        _handles.Pin(to);
         if (Platform.IsWindows) { WindowsFiles.Rename(Full(from), Full(to), from); }
         else if (Libc.Rename(Full(from), Full(to)) != 0)
         {
@@ -273,7 +273,7 @@ public sealed class RealFileSystem : IFileSystem
     // Frees a descriptor or waits for one, and returns true if the caller should retry. Only the log and reopened files
     // wait: a failed job is repeated, but a failure in the log, or in a read that applies an entry, would be fatal.
     private bool TryGetDescriptor(DiskException refusal, bool isReopened = false) =>
-        refusal.Fault == DiskFault.TooManyFiles && (_room.TryMake()
+        refusal.Fault == DiskFault.TooManyFiles && (_handles.TryFreeDescriptor()
             || ((isReopened || IsOfLog(refusal.FilePath)) && WaitForDescriptor?.Invoke(refusal) == true));
 
     private SafeFileHandle OpenHandle(string path, FileMode how, FileAccess access, bool isReopened = false)

@@ -24,7 +24,7 @@ internal static partial class WindowsFiles
     private const int DispositionInfo = 21; // FileDispositionInfoEx.
     private const int PlainDispositionInfo = 4; // FileDispositionInfo.
     private const byte PosixSemantics = 2;
-    private const byte Yes = 1; // The flag that requests the deletion, or the replacement of an existing target.
+    private const byte EnableFlag = 1; // The flag that requests the deletion, or the replacement of an existing target.
     private const int NewNameAt = 20; // The name's offset in FILE_RENAME_INFO on 64-bit systems.
 
     private const uint ToAddFiles = 0x2;
@@ -41,7 +41,7 @@ internal static partial class WindowsFiles
 
     // How long calls are retried. Virus scanners and indexers open new files, and some block writes, renames and
     // deletions meanwhile.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 
     /// <summary>
@@ -77,7 +77,7 @@ internal static partial class WindowsFiles
         for (long begin = Stopwatch.GetTimestamp(); ; Thread.Sleep(Pause))
         {
             try { return File.OpenHandle(path, how, access, FileShare.ReadWrite | FileShare.Delete); }
-            catch (IOException e) when (DiskExceptions.FaultOf(e.HResult) == DiskFault.InUse && Stopwatch.GetElapsedTime(begin) < Patience)
+            catch (IOException e) when (DiskExceptions.FaultOf(e.HResult) == DiskFault.InUse && Stopwatch.GetElapsedTime(begin) < RetryTimeout)
             {
                 // Another program has the file open.
             }
@@ -114,8 +114,8 @@ internal static partial class WindowsFiles
     /// <param name="name">The name for error messages.</param>
     public static void Delete(string path, string name) => Call("delete", name, () =>
     {
-        int error = Set(path, DispositionInfo, [Yes | PosixSemantics, 0, 0, 0]);
-        return IsUnknown(error) ? Set(path, PlainDispositionInfo, [Yes]) : error;
+        int error = Set(path, DispositionInfo, [EnableFlag | PosixSemantics, 0, 0, 0]);
+        return IsUnsupported(error) ? Set(path, PlainDispositionInfo, [EnableFlag]) : error;
     });
 
     /// <summary>Removes a directory and all it holds; does nothing if it does not exist.</summary>
@@ -141,13 +141,13 @@ internal static partial class WindowsFiles
     public static void Rename(string from, string to, string name) => Call("rename", name, () =>
     {
         // FILE_RENAME_INFO: flags, a directory handle (none), the new name's length in bytes, and the name.
-        string target = Whole(to);
+        string target = LongPath(to);
         byte[] information = new byte[NewNameAt + (2 * target.Length) + 2];
-        information[0] = Yes | PosixSemantics;
+        information[0] = EnableFlag | PosixSemantics;
         BinaryPrimitives.WriteInt32LittleEndian(information.AsSpan(NewNameAt - sizeof(int)), 2 * target.Length);
         MemoryMarshal.AsBytes(target.AsSpan()).CopyTo(information.AsSpan(NewNameAt));
         int error = Set(from, RenameInfo, information);
-        if (IsUnknown(error)) { error = MoveFile(Whole(from), target, ReplaceExisting) != 0 ? 0 : Marshal.GetHRForLastWin32Error(); }
+        if (IsUnsupported(error)) { error = MoveFile(LongPath(from), target, ReplaceExisting) != 0 ? 0 : Marshal.GetHRForLastWin32Error(); }
 
         // Windows reports "access denied" for a directory below which a file is open.
         return error == WindowsErrors.AccessDenied && Directory.Exists(from) ? WindowsErrors.SharingViolation : error;
@@ -159,7 +159,7 @@ internal static partial class WindowsFiles
     /// <param name="name">The name for error messages.</param>
     public static void Link(string existing, string added, string name)
     {
-        if (CreateHardLink(Whole(added), Whole(existing), 0) == 0) { throw DiskExceptions.FromLink(Marshal.GetHRForLastWin32Error(), name); }
+        if (CreateHardLink(LongPath(added), LongPath(existing), 0) == 0) { throw DiskExceptions.FromLink(Marshal.GetHRForLastWin32Error(), name); }
     }
 
     /// <summary>Makes the names in a directory durable.</summary>
@@ -184,7 +184,7 @@ internal static partial class WindowsFiles
     {
         long begin = Stopwatch.GetTimestamp();
         int error;
-        while ((error = call()) is WindowsErrors.AccessDenied or WindowsErrors.SharingViolation or WindowsErrors.LockViolation && Stopwatch.GetElapsedTime(begin) < Patience)
+        while ((error = call()) is WindowsErrors.AccessDenied or WindowsErrors.SharingViolation or WindowsErrors.LockViolation && Stopwatch.GetElapsedTime(begin) < RetryTimeout)
         {
             Thread.Sleep(Pause);
         }
@@ -200,12 +200,12 @@ internal static partial class WindowsFiles
     }
 
     // The errors of file systems that lack POSIX semantics.
-    private static bool IsUnknown(int error) => error is WindowsErrors.InvalidFunction or WindowsErrors.NotSupported or WindowsErrors.InvalidParameter;
+    private static bool IsUnsupported(int error) => error is WindowsErrors.InvalidFunction or WindowsErrors.NotSupported or WindowsErrors.InvalidParameter;
 
-    private static SafeFileHandle Open(string path, uint access, uint how, uint flags) => CreateFile(Whole(path), access, ShareAll, 0, how, flags, 0);
+    private static SafeFileHandle Open(string path, uint access, uint how, uint flags) => CreateFile(LongPath(path), access, ShareAll, 0, how, flags, 0);
 
     // This prefix allows a path of more than 260 characters.
-    private static string Whole(string path) =>
+    private static string LongPath(string path) =>
         path.StartsWith(@"\\?\", StringComparison.Ordinal) ? path
         : path.StartsWith(@"\\", StringComparison.Ordinal) ? @"\\?\UNC\" + path[2..]
         : @"\\?\" + path;

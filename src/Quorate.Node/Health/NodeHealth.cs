@@ -6,7 +6,7 @@ using Quorate.Replication;
 namespace Quorate.Node.Health;
 
 /// <summary>Collects the problems of a node. It reads only memory, so it answers while the disk hangs.</summary>
-internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceWatch space, Supervisor tasks, INodeLog log)
+internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceMonitor space, Supervisor tasks, INodeLog log)
 {
     private readonly (long Turns, int Seconds)[] _progress = new (long, int)[loops.All.Length];
     // This counts checks instead of time, so a suspended process does not look stalled.
@@ -48,7 +48,7 @@ internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceWatch spac
     }
 
     /// <summary>Checks that each loop runs, which a read from a stalled disk prevents. Called once a second.</summary>
-    public void CheckLoop()
+    public void CheckLoops()
     {
         foreach (NodeLoop loop in loops.All)
         {

@@ -4,7 +4,7 @@ namespace Quorate.Node.Logging;
 public sealed class LineLimiter
 {
     // A key names an event and a configured peer, and never has remote text. This limit only guards against a bug.
-    private const int MostKeys = 1000;
+    private const int MaxKeys = 1000;
 
     private readonly Lock _gate = new();
     private readonly TimeSpan _interval;
@@ -32,7 +32,7 @@ public sealed class LineLimiter
                 return false;
             }
 
-            if (!known && _lines.Count >= MostKeys) { _lines.Clear(); }
+            if (!known && _lines.Count >= MaxKeys) { _lines.Clear(); }
             _lines[key] = (now, 0);
             return true;
         }

@@ -20,18 +20,18 @@ public enum LogFormat
 
 /// <summary>
 /// Writes log lines to streams, such as standard error or files, on its own thread, so that a stuck reader blocks no
-/// caller. While <see cref="MostWaiting"/> lines are queued, new ones are dropped and counted.
+/// caller. While <see cref="MaxWaiting"/> lines are queued, new ones are dropped and counted.
 /// </summary>
 public sealed class LineLog : INodeLog, IDisposable
 {
     /// <summary>The maximum number of queued lines.</summary>
-    public const int MostWaiting = 1000;
+    public const int MaxWaiting = 1000;
 
     private readonly object _gate = new();
     private readonly Queue<string> _lines = new();
     private readonly Stream[] _streams;
-    private readonly LineForm _form;
-    private readonly LogSeverity _least;
+    private readonly LineFormatter _form;
+    private readonly LogSeverity _minSeverity;
     private readonly Thread _writer;
     private long _dropped;
     private bool _busy;
@@ -49,13 +49,13 @@ public sealed class LineLog : INodeLog, IDisposable
     /// <summary>Starts a log.</summary>
     /// <param name="streams">The destinations, which the log does not close. Each gets every line.</param>
     /// <param name="format">The format of the lines.</param>
-    /// <param name="least">The minimum severity that is written.</param>
+    /// <param name="minSeverity">The minimum severity that is written.</param>
     /// <param name="clock">The source of the timestamps.</param>
-    public LineLog(IEnumerable<Stream> streams, LogFormat format, LogSeverity least, TimeProvider? clock = null)
+    public LineLog(IEnumerable<Stream> streams, LogFormat format, LogSeverity minSeverity, TimeProvider? clock = null)
     {
         _streams = [.. streams];
-        _form = new LineForm(format, clock ?? TimeProvider.System);
-        _least = least;
+        _form = new LineFormatter(format, clock ?? TimeProvider.System);
+        _minSeverity = minSeverity;
         _writer = new Thread(WriteLines) { IsBackground = true, Name = "quorate-log" };
         _writer.Start();
     }
@@ -63,12 +63,12 @@ public sealed class LineLog : INodeLog, IDisposable
     /// <inheritdoc/>
     public void Write(LogSeverity severity, string name, params ReadOnlySpan<LogField> fields)
     {
-        if (severity < _least) { return; }
+        if (severity < _minSeverity) { return; }
         string line = _form.Render(severity, name, fields);
         lock (_gate)
         {
             if (_closed) { return; }
-            if (_lines.Count >= MostWaiting)
+            if (_lines.Count >= MaxWaiting)
             {
                 _dropped++;
                 return;

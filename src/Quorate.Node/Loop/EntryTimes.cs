@@ -6,13 +6,13 @@ namespace Quorate.Node.Loop;
 // many entries are uncommitted, and when a caller first asks for the times of an entry. Loop only.
 internal sealed class EntryTimes
 {
-    public const int Most = 1024;
+    public const int MaxInFlight = 1024;
     public const int Remembered = 4096; // Half a second of a busy shard, in 128 KiB. Callers ask within that time.
 
     private Stamps[] _ring = new Stamps[16];
     private ulong _logged;
     private ulong _synced;
-    private ulong _agreed;
+    private ulong _committed;
     private ulong _applied;
 
     // Records the log's progress. All events of one turn get the same timestamp.
@@ -20,11 +20,15 @@ internal sealed class EntryTimes
     {
         // Entries that replace a truncated suffix get new timestamps.
         (_logged, _synced) = (Math.Min(_logged, last.Value), Math.Min(_synced, durable.Value));
-        if (last.Value > commit.Value && last.Value - commit.Value > (ulong)_ring.Length && _ring.Length < Most) { Grow(); }
+        if (last.Value > commit.Value && last.Value - commit.Value > (ulong)_ring.Length && _ring.Length < MaxInFlight)
+        {
+            Grow();
+        }
+
         for (ulong i = First(_logged, last.Value); i <= last.Value; i++) { At(i) = new Stamps { Logged = now }; }
         for (ulong i = First(_synced, durable.Value); i <= durable.Value; i++) { At(i).Synced = now; }
-        for (ulong i = First(_agreed, commit.Value); i <= commit.Value; i++) { At(i).Agreed = now; }
-        (_logged, _synced, _agreed) = (last.Value, durable.Value, Math.Max(_agreed, commit.Value));
+        for (ulong i = First(_committed, commit.Value); i <= commit.Value; i++) { At(i).Agreed = now; }
+        (_logged, _synced, _committed) = (last.Value, durable.Value, Math.Max(_committed, commit.Value));
     }
 
     public void Applied(long now, LogIndex index)

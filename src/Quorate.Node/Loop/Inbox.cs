@@ -33,7 +33,7 @@ internal readonly record struct InboxItem(
 /// </remarks>
 internal sealed class Inbox(int maxRequests, long maxRequestBytes)
 {
-    private const int LittleBytes = 4096;
+    private const int SmallBytes = 4096;
     private const int RoundBytes = 32 * 1024; // An entry with about a hundred small writes.
 
     private readonly object _gate = new();
@@ -45,7 +45,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     private bool _loopSleeps;
     private bool _loopRuns;
     private bool _isHelped;
-    private bool _loopIsAskedFor;
+    private bool _isLoopNeeded;
     private bool _mustPause;
     private bool _isTurnOwed; // A series of control turns must not starve the loop.
     private bool _owesPauseNotice;
@@ -134,12 +134,12 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     {
         long bytes = 0;
         foreach (LogBatch batch in batches) { bytes += batch.Loop == loop ? batch.Records.Bytes : 0; }
-        bool isLittle =
-            DoorThread.IsLent || (hasTime ? bytes <= RoundBytes : batches.Count == 1 && bytes <= LittleBytes);
+        bool isSmall =
+            DoorThread.IsLent || (hasTime ? bytes <= RoundBytes : batches.Count == 1 && bytes <= SmallBytes);
         lock (_gate)
         {
             if (_isClosed) { return false; }
-            bool helps = mayHelp && isLittle && TryBeginHelp();
+            bool helps = mayHelp && isSmall && TryBeginHelp();
             foreach (LogBatch batch in batches)
             {
                 if (batch.Loop == loop) { Add(new InboxItem(InboxKind.Persisted, batch), wakes: !isDeferred); }
@@ -185,9 +185,9 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         lock (_gate)
         {
             _isHelped = false;
-            _loopIsAskedFor = hasMore || _isClosed;
+            _isLoopNeeded = hasMore || _isClosed;
             NoticePause();
-            if (_count > 0 || _loopIsAskedFor || !_loopSleeps) { Monitor.PulseAll(_gate); }
+            if (_count > 0 || _isLoopNeeded || !_loopSleeps) { Monitor.PulseAll(_gate); }
         }
     }
 
@@ -213,7 +213,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
             }
 
             while (_isHelped || (_mustPause && !_isTurnOwed)) { Monitor.Wait(_gate); }
-            (_loopIsAskedFor, _isTurnOwed, _loopRuns) = (false, false, true);
+            (_isLoopNeeded, _isTurnOwed, _loopRuns) = (false, false, true);
             return TakeAll();
         }
     }
@@ -240,7 +240,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     {
         lock (_gate)
         {
-            (_mustPause, _owesPauseNotice, _loopIsAskedFor, _isTurnOwed) = (false, false, true, true);
+            (_mustPause, _owesPauseNotice, _isLoopNeeded, _isTurnOwed) = (false, false, true, true);
             Monitor.PulseAll(_gate);
         }
     }
@@ -277,7 +277,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
 
     private bool TryTakeLoop()
     {
-        if (!_loopSleeps || _isHelped || _loopIsAskedFor || _isClosed || _mustPause) { return false; }
+        if (!_loopSleeps || _isHelped || _isLoopNeeded || _isClosed || _mustPause) { return false; }
         _isHelped = AcceptsHelp && DoorThread.MayHelp;
         return _isHelped;
     }

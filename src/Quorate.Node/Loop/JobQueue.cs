@@ -11,9 +11,9 @@ namespace Quorate.Node.Loop;
 internal sealed class JobQueue(int threads)
 {
     private readonly Lane _systemJobs = new();
-    private readonly Lane _systemMerges = new();
+    private readonly Lane _systemCompactions = new();
     private readonly Lane _jobs = new();
-    private readonly Lane _merges = new();
+    private readonly Lane _compactions = new();
 
     public int Waiting { get; private set; }
 
@@ -28,11 +28,11 @@ internal sealed class JobQueue(int threads)
     // Returns the job for a free thread, or null if none may start now.
     public NodeJob? Take()
     {
-        bool hasRoom = _jobs.Running + _merges.Running < threads;
+        bool hasRoom = _jobs.Running + _compactions.Running < threads;
         NodeJob? job = _systemJobs.Take()
-            ?? (_systemMerges.Running == 0 ? _systemMerges.Take() : null)
+            ?? (_systemCompactions.Running == 0 ? _systemCompactions.Take() : null)
             ?? (hasRoom ? _jobs.Take() : null)
-            ?? (hasRoom && _merges.Running < Math.Max(1, threads - 1) ? _merges.Take() : null);
+            ?? (hasRoom && _compactions.Running < Math.Max(1, threads - 1) ? _compactions.Take() : null);
         if (job is not null) { (Waiting, Running) = (Waiting - 1, Running + 1); }
         return job;
     }
@@ -44,7 +44,7 @@ internal sealed class JobQueue(int threads)
     }
 
     private Lane LaneOf(NodeJob job) =>
-        job.IsSystem ? (job.IsMerge ? _systemMerges : _systemJobs) : (job.IsMerge ? _merges : _jobs);
+        job.IsSystem ? (job.IsMerge ? _systemCompactions : _systemJobs) : (job.IsMerge ? _compactions : _jobs);
 
     // Keyspaces take turns, and each keeps the order of its own jobs.
     private sealed class Lane

@@ -3,20 +3,20 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 // The threads for background jobs: flushes, compactions and snapshot files. NodeCore bounds the number of jobs,
-// JobQueue orders them, and JobPace limits the write rate of compactions. There are `count` threads, and one more that
-// is reserved for the system shards.
+// JobQueue orders them, and JobRateLimiter limits the write rate of compactions. There are `count` threads, and one
+// more that is reserved for the system shards.
 internal sealed class JobThreads
 {
     private readonly object _gate = new();
     private readonly JobQueue _queue;
     private readonly Action<NodeJob, Exception?> _done;
     private readonly Thread[] _threads;
-    private readonly JobPace? _pace;
+    private readonly JobRateLimiter? _limiter;
     private bool _isStopping;
 
-    public JobThreads(int count, Action<NodeJob, Exception?> done, JobPace? pace = null)
+    public JobThreads(int count, Action<NodeJob, Exception?> done, JobRateLimiter? limiter = null)
     {
-        _pace = pace;
+        _limiter = limiter;
         _done = done;
         _queue = new(count);
         _threads = new Thread[count + 1];
@@ -62,7 +62,7 @@ internal sealed class JobThreads
             Exception? failure = null;
             try
             {
-                if (job.IsMerge && _pace is not null) { _pace.Run(job.Run); }
+                if (job.IsMerge && _limiter is not null) { _limiter.Run(job.Run); }
                 else { job.Run(); }
             }
             catch (Exception e) { failure = e; } // NodeCore decides how to handle it.

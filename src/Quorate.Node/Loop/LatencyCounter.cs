@@ -17,7 +17,7 @@ public sealed record LatencySummary(
 // different moments, which is accurate enough for metrics.
 internal sealed class LatencyCounter
 {
-    private const int LeastBits = 4;
+    private const int MinBits = 4;
     private readonly long[] _buckets = new long[20]; // The upper bounds are 16 us, 32 us ... 4.2 s, and infinity.
     private long _count;
     private long _bytes;
@@ -28,7 +28,7 @@ internal sealed class LatencyCounter
     public void Add(TimeSpan elapsed, long bytes)
     {
         ulong microseconds = (ulong)Math.Max(0, elapsed.Ticks / TimeSpan.TicksPerMicrosecond);
-        int bucket = Math.Clamp(64 - System.Numerics.BitOperations.LeadingZeroCount(microseconds) - LeastBits, 0, _buckets.Length - 1);
+        int bucket = Math.Clamp(64 - System.Numerics.BitOperations.LeadingZeroCount(microseconds) - MinBits, 0, _buckets.Length - 1);
         Volatile.Write(ref _buckets[bucket], _buckets[bucket] + 1);
         Volatile.Write(ref _count, _count + 1);
         Volatile.Write(ref _bytes, _bytes + bytes);

@@ -9,16 +9,16 @@ internal sealed class LoopStatuses(ConcurrentDictionary<ShardId, ShardStatus> pu
 {
     private const int StatusesPerTick = 8; // If more statuses change, they are published less often.
 
-    private readonly List<(ShardId Shard, ShardStatus? Status)> _news = [];
+    private readonly List<(ShardId Shard, ShardStatus? Status)> _changes = [];
     private readonly Dictionary<ShardId, int> _pressures = []; // Only shards whose flushes or compactions are behind.
-    private volatile int _mostPressure;
+    private volatile int _maxPressure;
     private int _waitTicks;
 
     /// <summary>True if a change, such as a new leader, must be published without waiting for a tick.</summary>
     public bool IsUrgent { get; set; }
 
     /// <summary>The highest <see cref="ShardStatus.WritePressure"/> of the loop's shards. Any thread.</summary>
-    public int MostPressure => _mostPressure;
+    public int MaxPressure => _maxPressure;
 
     public void EndTurn(ShardLoop loop, int ticks)
     {
@@ -29,8 +29,8 @@ internal sealed class LoopStatuses(ConcurrentDictionary<ShardId, ShardStatus> pu
     public void Publish(ShardLoop loop)
     {
         IsUrgent = false;
-        loop.TakeStatuses(_news);
-        foreach ((ShardId shard, ShardStatus? status) in _news)
+        loop.TakeStatuses(_changes);
+        foreach ((ShardId shard, ShardStatus? status) in _changes)
         {
             if (status is null)
             {
@@ -43,8 +43,8 @@ internal sealed class LoopStatuses(ConcurrentDictionary<ShardId, ShardStatus> pu
             else { _pressures.Remove(shard); }
         }
 
-        _waitTicks = Math.Min(_news.Count / StatusesPerTick, TickClock.MostAtOnce);
-        _news.Clear();
-        _mostPressure = _pressures.Count == 0 ? 0 : _pressures.Values.Max();
+        _waitTicks = Math.Min(_changes.Count / StatusesPerTick, TickClock.MaxAtOnce);
+        _changes.Clear();
+        _maxPressure = _pressures.Count == 0 ? 0 : _pressures.Values.Max();
     }
 }

@@ -16,7 +16,7 @@ internal sealed class NodeLoop : INodeHost
     // A loop without a turn for this long is stalled. An idle loop has ten turns a second.
     public const int StallSeconds = 5;
 
-    private const int MostTurnsAtDoor = 8;
+    private const int MaxTurnsAtDoor = 8;
     private const int TurnsPerSample = 13; // A prime, because turns repeat in short cycles.
     private const int TicksAfterJob = 10; // A job's successor often starts at the next tick.
 
@@ -63,7 +63,7 @@ internal sealed class NodeLoop : INodeHost
 
     public long SkippedTicks => _clock.Skipped;
 
-    public int MostPressure => _statuses.MostPressure;
+    public int MaxPressure => _statuses.MaxPressure;
 
     public bool IsStalled => Environment.TickCount64 >= Volatile.Read(ref _stallsAt);
 
@@ -122,12 +122,12 @@ internal sealed class NodeLoop : INodeHost
     public void Help()
     {
         bool hasMore = true;
-        BriefAnswers.BeginHelp();
+        InlineReplies.BeginHelp();
         DoorThread.RunsLoop = true;
         try
         {
-            int most = DoorThread.IsLent ? MostTurnsAtDoor : 3;
-            for (int turn = 0; turn < most && (hasMore || Inbox.HasLittle) && !Guard.HasFailed; turn++)
+            int maxTurns = DoorThread.IsLent ? MaxTurnsAtDoor : 3;
+            for (int turn = 0; turn < maxTurns && (hasMore || Inbox.HasLittle) && !Guard.HasFailed; turn++)
             {
                 hasMore = RunTurn(Inbox.TakeToHelp());
                 if (!_loop.IsBusy) { continue; }
@@ -144,7 +144,7 @@ internal sealed class NodeLoop : INodeHost
             bool sleepsTooLong = _clock.IsPostponed && !MayPostpone;
             DoorThread.RunsLoop = false;
             Inbox.EndHelp(hasMore || sleepsTooLong || _stopUntil != long.MaxValue || Guard.HasFailed);
-            BriefAnswers.EndHelp();
+            InlineReplies.EndHelp();
         }
     }
 
@@ -179,7 +179,7 @@ internal sealed class NodeLoop : INodeHost
     void INodeHost.Published(ShardId shard)
     {
         Guard.Times.Published();
-        _loops.Listeners.Tell(shard);
+        _loops.Listeners.Notify(shard);
     }
 
     void INodeHost.Progressed(ShardId shard, LogIndex last, LogIndex durable, LogIndex commit) =>
@@ -239,9 +239,9 @@ internal sealed class NodeLoop : INodeHost
 
         foreach (ref readonly InboxItem item in items) { Handle(item); }
         bool hasMore;
-        BriefAnswers.BeginTurn();
+        InlineReplies.BeginTurn();
         try { hasMore = _loop.Flush(); }
-        finally { BriefAnswers.EndTurn(); }
+        finally { InlineReplies.EndTurn(); }
         _turns++;
         _statuses.EndTurn(_loop, ticks);
         _isReadyToStop = _loop.IsReadyToStop;

@@ -59,7 +59,7 @@ internal sealed class NodeLoops : IPeerReceiver
     public bool HasFailed => System.Guard.HasFailed;
 
     /// <summary>The highest <see cref="ShardStatus.WritePressure"/> of all shards.</summary>
-    public int MostPressure => All.Max(static loop => loop.MostPressure);
+    public int MaxPressure => All.Max(static loop => loop.MaxPressure);
 
     bool IPeerReceiver.IsStalled => All.Any(static loop => loop.IsStalled);
 

@@ -48,7 +48,7 @@ internal sealed class PendingList
 /*
  * A proposal in flight. Each request is its own value-task source, so it is one object and needs no Task. Either the
  * loop or the caller's cancellation completes it, whichever comes first. Continuations never run within a turn. They
- * run on the thread pool or, if they only write a reply, on a thread that has helped the loop (BriefAnswers).
+ * run on the thread pool or, if they only write a reply, on a thread that has helped the loop (InlineReplies).
  *
  * The object is reused once its caller has taken the result, but only if nothing else can refer to it: the loop has
  * completed it, no queue of NodeCore holds it (IsHeld), and its cancellation callback was unregistered before it began.
@@ -61,10 +61,10 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     private CancellationTokenRegistration _cancellation;
     private ProposalBuffers? _buffers;
     private ProposeResult _result;
-    private long _asked;
+    private long _submitted;
     private int _isEnded;
     private bool _isCancellable;
-    private bool _isBrief;
+    private bool _repliesInline;
     private bool _isFree;
 
     [SetsRequiredMembers]
@@ -81,9 +81,9 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
 
     public void Begin(ShardId shard, ReadOnlyMemory<byte> command, ProposalBuffers? buffers, CancellationToken token)
     {
-        (Shard, Command, _buffers, _isCancellable, _isBrief) = (shard, command, buffers, token.CanBeCanceled, DoorThread.Caller is not null);
+        (Shard, Command, _buffers, _isCancellable, _repliesInline) = (shard, command, buffers, token.CanBeCanceled, DoorThread.Caller is not null);
         Order = buffers?.Order;
-        (_asked, Taken) = (Stopwatch.GetTimestamp(), 0);
+        (_submitted, Taken) = (Stopwatch.GetTimestamp(), 0);
         if (_isCancellable) { _cancellation = token.UnsafeRegister(static self => ((PendingProposal)self!).Cancel(), this); }
     }
 
@@ -94,10 +94,10 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
         if (_guard.HasFailed && outcome == RequestOutcome.Done) { outcome = RequestOutcome.Unknown; }
         if (Interlocked.Exchange(ref _isEnded, 1) != 0) { return; }
         bool isUnregistered = !_isCancellable || _cancellation.Unregister();
-        bool isLetGo = !IsHeld && !_guard.HasFailed;
-        if (!isLetGo) { _buffers?.LeaveCommand(); }
-        _isFree = isLetGo && isUnregistered;
-        End(new ProposeResult(outcome, outcome == RequestOutcome.Done ? Kept(reply) : default) { Times = _guard.Times.Of(Shard, Entry, outcome, _asked, Taken) });
+        bool isReleased = !IsHeld && !_guard.HasFailed;
+        if (!isReleased) { _buffers?.LeaveCommand(); }
+        _isFree = isReleased && isUnregistered;
+        End(new ProposeResult(outcome, outcome == RequestOutcome.Done ? Kept(reply) : default) { Times = _guard.Times.Of(Shard, Entry, outcome, _submitted, Taken) });
     }
 
     // After a cancellation, the buffers belong to the caller again.
@@ -111,7 +111,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
         if (order is { IsBroken: true }) { return false; }
         _guard.Pending.Remove(this);
         var command = new OrphanedProposal(Shard, identity, wasSent, Command);
-        Task<bool> routed = GoOnAsync(elsewhere, command, order?.LastRouted);
+        Task<bool> routed = ForwardAsync(elsewhere, command, order?.LastRouted);
         order?.LastRouted = routed;
         return true;
     }
@@ -129,7 +129,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     // Forwards the command to another member, and returns whether it was applied. Ordered commands go one at a time,
     // each after its predecessor was applied. This object is not reused, because the departed replica may still refer
     // to it.
-    private async Task<bool> GoOnAsync(
+    private async Task<bool> ForwardAsync(
         Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>> elsewhere, OrphanedProposal command,
         Task<bool>? predecessor)
     {
@@ -164,7 +164,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     private void End(in ProposeResult result)
     {
         _result = result;
-        if (_isBrief && (BriefAnswers.TryKeep(this, mayRead: false) || BriefAnswers.TryGroup(this))) { return; }
+        if (_repliesInline && (InlineReplies.TryKeep(this, mayRead: false) || InlineReplies.TryGroup(this))) { return; }
         ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true);
     }
 
@@ -197,7 +197,7 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
     private CancellationTokenRegistration _cancellation;
     private ReadResult _result;
     private IInlineCaller? _caller; // Null unless the caller only writes a reply.
-    private long _asked;
+    private long _submitted;
     private int _isEnded;
     private bool _isCancellable;
     private bool _isFree;
@@ -216,7 +216,7 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
     public void Begin(ShardId shard, in ReadLevel level, CancellationToken token)
     {
         (Shard, Level, _isCancellable, _caller) = (shard, level, token.CanBeCanceled, DoorThread.Caller);
-        (_asked, Taken) = (Stopwatch.GetTimestamp(), 0);
+        (_submitted, Taken) = (Stopwatch.GetTimestamp(), 0);
         if (_isCancellable) { _cancellation = token.UnsafeRegister(static self => ((PendingRead)self!).Cancel(), this); }
     }
 
@@ -233,7 +233,7 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
 
         if (isLate) { return; }
         _isFree = (!_isCancellable || _cancellation.Unregister()) && !_guard.HasFailed;
-        End(new ReadResult(outcome, view, Clock) { Times = _guard.Times.Of(Shard, LogIndex.Zero, outcome, _asked, Taken), Served = Served });
+        End(new ReadResult(outcome, view, Clock) { Times = _guard.Times.Of(Shard, LogIndex.Zero, outcome, _submitted, Taken), Served = Served });
     }
 
     public void Abandon(RequestOutcome outcome) => Complete(outcome, null);
@@ -254,7 +254,7 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
     {
         _result = result;
         bool readsDisk = result.View is { ReadsDisk: true };
-        if (_caller is not null && BriefAnswers.TryKeep(this, mayRead: true, readsDisk)) { return; }
+        if (_caller is not null && InlineReplies.TryKeep(this, mayRead: true, readsDisk)) { return; }
         if (_caller is not null && readsDisk) { _guard.ReadGroups.Add(this); }
         else { ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true); }
     }
@@ -285,7 +285,7 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
 internal sealed class SpareRequests<T>
     where T : class
 {
-    private const int Most = 1024; // As many as a busy node has in flight. Each takes a few hundred bytes.
+    private const int MaxSpare = 1024; // As many as a busy node has in flight. Each takes a few hundred bytes.
 
     private readonly Lock _gate = new();
     private readonly Stack<T> _spare = [];
@@ -299,7 +299,7 @@ internal sealed class SpareRequests<T>
     {
         lock (_gate)
         {
-            if (_spare.Count < Most) { _spare.Push(request); }
+            if (_spare.Count < MaxSpare) { _spare.Push(request); }
         }
     }
 }

@@ -19,7 +19,7 @@ internal sealed class PublishListeners
         return listener;
     }
 
-    public void Tell(ShardId shard)
+    public void Notify(ShardId shard)
     {
         if (!_listeners.TryGetValue(shard, out ImmutableArray<Listener> listeners)) { return; }
         foreach (Listener listener in listeners) { listener.Published(); }

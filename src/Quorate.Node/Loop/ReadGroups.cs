@@ -7,7 +7,7 @@ namespace Quorate.Node.Loop;
  */
 internal sealed class ReadGroups(Action<IThreadPoolWorkItem> run)
 {
-    private const int MostReads = 8; // Groups of 4 and 16 were equally fast.
+    private const int MaxReads = 8; // Groups of 4 and 16 were equally fast.
 
     private readonly SpareRequests<Group> _spare = new();
     private readonly Lock _gate = new();
@@ -22,7 +22,7 @@ internal sealed class ReadGroups(Action<IThreadPoolWorkItem> run)
             isNew = _open is null;
             group = _open ??= _spare.Take() ?? new Group(this);
             group.Reads.Add(read);
-            if (group.Reads.Count == MostReads) { _open = null; }
+            if (group.Reads.Count == MaxReads) { _open = null; }
         }
 
         if (isNew) { run(group); }
@@ -30,7 +30,7 @@ internal sealed class ReadGroups(Action<IThreadPoolWorkItem> run)
 
     private sealed class Group(ReadGroups groups) : IThreadPoolWorkItem
     {
-        public List<PendingRead> Reads { get; } = new(MostReads);
+        public List<PendingRead> Reads { get; } = new(MaxReads);
 
         public void Execute()
         {

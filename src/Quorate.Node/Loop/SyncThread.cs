@@ -24,7 +24,7 @@ internal sealed class SyncThread
 
     private static readonly TimeSpan ShrinkPeriod = TimeSpan.FromSeconds(15); // See WriteAheadLog.EndPeriod.
 
-    private const int MostTurnsElsewhere = 16; // After that, a door's thread returns to its clients.
+    private const int MaxDoorThreadTurns = 16; // After that, a door's thread returns to its clients.
 
     private const int SyncsPerSample = 7;
 
@@ -33,12 +33,12 @@ internal sealed class SyncThread
     private readonly Action<List<LogBatch>> _persisted;
     private readonly Action<Exception> _failed;
     private readonly LatencyCounter _latency;
-    private readonly JobPace _pace;
+    private readonly JobRateLimiter _limiter;
     private readonly Thread _thread;
     private readonly LogQueue _waiting;
     private readonly List<LogBatch> _taken = new(8);
     private bool _sleeps;
-    private bool _isDoneElsewhere; // A door's thread has the right to write the log, so the sync thread must not.
+    private bool _isClaimed; // A door's thread has the right to write the log, so the sync thread must not.
     private bool _isStopping;
     private bool _mustPrepare = true; // The next segment must be prepared even if no batch arrives.
     private long _foundFull; // When a segment last failed for lack of space; 0 if the last attempt succeeded.
@@ -50,13 +50,13 @@ internal sealed class SyncThread
     private volatile bool _hasFailed;
 
     public SyncThread(
-        WriteAheadLog log, LogQueue queue, LatencyCounter latency, JobPace pace, Action<List<LogBatch>> persisted,
-        Action<Exception> failed)
+        WriteAheadLog log, LogQueue queue, LatencyCounter latency, JobRateLimiter limiter,
+        Action<List<LogBatch>> persisted, Action<Exception> failed)
     {
         _waiting = queue;
         _log = log;
         _log.StartJob = StartJob;
-        _pace = pace;
+        _limiter = limiter;
         _latency = latency;
         _persisted = persisted;
         _failed = failed;
@@ -80,10 +80,10 @@ internal sealed class SyncThread
         lock (_gate)
         {
             _waiting.Add(batch);
-            if (!_sleeps || _isDoneElsewhere) { return; }
+            if (!_sleeps || _isClaimed) { return; }
             if (_waiting.Count == 1 && !_isStopping && !_hasFailed && DoorThread.TryOwe(this))
             {
-                _isDoneElsewhere = true;
+                _isClaimed = true;
                 return;
             }
 
@@ -110,7 +110,7 @@ internal sealed class SyncThread
     {
         lock (_gate)
         {
-            _isDoneElsewhere = false;
+            _isClaimed = false;
             Monitor.Pulse(_gate);
         }
     }
@@ -129,9 +129,9 @@ internal sealed class SyncThread
             lock (_gate)
             {
                 // A loop to which this thread now owes a turn must not wait for the fsyncs of the other loops.
-                bool mayGoOn = turn < MostTurnsElsewhere && !DoorThread.IsOwing && !_isStopping && !_hasFailed;
-                if (_waiting.Count > 0 && mayGoOn) { continue; }
-                _isDoneElsewhere = false;
+                bool mayContinue = turn < MaxDoorThreadTurns && !DoorThread.IsOwing && !_isStopping && !_hasFailed;
+                if (_waiting.Count > 0 && mayContinue) { continue; }
+                _isClaimed = false;
                 if (_waiting.Count == 0 && !_isStopping && !_hasFailed && !_mustPrepare) { return; }
                 Monitor.Pulse(_gate);
                 return;
@@ -191,7 +191,7 @@ internal sealed class SyncThread
 
         void RunJob()
         {
-            try { _pace.Run(job.Run); }
+            try { _limiter.Run(job.Run); }
             catch (Exception e) { Fail(e); }
             PrepareAgain();
         }
@@ -222,7 +222,7 @@ internal sealed class SyncThread
         }
         catch (DiskException e) when (e.Fault == DiskFault.Full)
         {
-            // The log is intact and still has room. SpaceWatch began to refuse new writes long before this.
+            // The log is intact and still has room. SpaceMonitor began to refuse new writes long before this.
             _foundFull = Stopwatch.GetTimestamp();
         }
         catch (Exception e)
@@ -236,10 +236,10 @@ internal sealed class SyncThread
     {
         lock (_gate)
         {
-            while ((_waiting.Count == 0 || _isDoneElsewhere) && !_hasFailed)
+            while ((_waiting.Count == 0 || _isClaimed) && !_hasFailed)
             {
-                if (_isStopping && !_isDoneElsewhere) { return false; }
-                if ((_mustPrepare || IsPeriodOver) && !_isDoneElsewhere)
+                if (_isStopping && !_isClaimed) { return false; }
+                if ((_mustPrepare || IsPeriodOver) && !_isClaimed)
                 {
                     _mustPrepare = false;
                     return true;

@@ -10,7 +10,7 @@ namespace Quorate.Node.Loop;
 internal sealed class TickClock
 {
     // The maximum number of missed ticks that are made up. By default that is 100 ms, far below an election timeout.
-    public const int MostAtOnce = 10;
+    public const int MaxAtOnce = 10;
 
     private readonly long _period;
     private readonly Func<long> _now;
@@ -34,7 +34,7 @@ internal sealed class TickClock
     // because the loop would otherwise wake twice.
     public int MillisecondsLeft(int postponable = 0)
     {
-        _postponed = Math.Min(postponable, MostAtOnce - 1);
+        _postponed = Math.Min(postponable, MaxAtOnce - 1);
         long left = _next + (_postponed * _period) - _now();
         return left <= 0 ? 0 : (int)(((left * 1000) + Stopwatch.Frequency - 1) / Stopwatch.Frequency);
     }
@@ -46,7 +46,7 @@ internal sealed class TickClock
         if (late < 0) { return 0; }
         long due = (late / _period) + 1;
         _next += due * _period;
-        int taken = (int)Math.Min(due, MostAtOnce + _postponed);
+        int taken = (int)Math.Min(due, MaxAtOnce + _postponed);
         Skipped += due - taken;
         return taken;
     }

@@ -16,7 +16,7 @@ internal sealed class TurnTimes
     public long Turn { get; private set; }
 
     // True if fast requests get timings too, as tracing needs. Any thread.
-    public bool TellsAll { get; set; }
+    public bool TimesAll { get; set; }
 
     public void BeginTurn() => (Turn, _done) = (Stopwatch.GetTimestamp(), 0);
 
@@ -48,7 +48,7 @@ internal sealed class TurnTimes
 
     // Returns null if the request succeeded quickly and tracing is off.
     public RequestTimes? Of(ShardId shard, LogIndex entry, RequestOutcome outcome, long asked, long taken) =>
-        Done - asked < RequestTimes.SlowStamps && outcome == RequestOutcome.Done && !TellsAll ? null : Make(shard, entry, outcome, asked, taken);
+        Done - asked < RequestTimes.SlowStamps && outcome == RequestOutcome.Done && !TimesAll ? null : Make(shard, entry, outcome, asked, taken);
 
     private long Done => _done == 0 ? _done = Stopwatch.GetTimestamp() : _done;
 

@@ -122,7 +122,7 @@ internal sealed class PeerConnection : IDisposable
 
     // Passes ownership of the socket and the stream to the caller, after the handshake. Returns false if the connection
     // is already closed, as after its deadline.
-    public bool TryGiveAway()
+    public bool TryTransfer()
     {
         _deadline.Dispose();
         return Interlocked.Exchange(ref _isClosed, 1) == 0;

@@ -113,7 +113,7 @@ internal static class PeerHandshake
         bytes.Raw(question);
         Send(stream, withMagic: true, LinkFrameKind.Question, bytes);
         ExpectMagic(reader);
-        return Expect(reader, LinkFrameKind.Answer, PeerOptions.MostAnswerBytes);
+        return Expect(reader, LinkFrameKind.Answer, PeerOptions.MaxAnswerBytes);
     }
 
     // Runs the acceptor's side. A refusal is sent and then thrown. Returns the dialer, or null if it only asked a
@@ -248,17 +248,17 @@ internal static class PeerHandshake
             : $"the peer protocol starts with QRPL, but received 0x{Convert.ToHexStringLower(start)}";
     }
 
-    private static ReadOnlyMemory<byte> Expect(LinkFrameReader reader, LinkFrameKind expected, int mostBytes = MaxPayload)
+    private static ReadOnlyMemory<byte> Expect(LinkFrameReader reader, LinkFrameKind expected, int maxBytes = MaxPayload)
     {
-        (LinkFrameKind kind, ReadOnlyMemory<byte> payload) = Read(reader, mostBytes);
+        (LinkFrameKind kind, ReadOnlyMemory<byte> payload) = Read(reader, maxBytes);
         return kind == expected
             ? payload
             : throw new PeerProtocolException($"expected a {expected} frame, but received {kind}");
     }
 
-    private static (LinkFrameKind Kind, ReadOnlyMemory<byte> Payload) Read(LinkFrameReader reader, int mostBytes)
+    private static (LinkFrameKind Kind, ReadOnlyMemory<byte> Payload) Read(LinkFrameReader reader, int maxBytes)
     {
-        if (!reader.TryRead(mostBytes, out LinkFrameKind kind, out ReadOnlyMemory<byte> payload))
+        if (!reader.TryRead(maxBytes, out LinkFrameKind kind, out ReadOnlyMemory<byte> payload))
         {
             throw new PeerProtocolException("the connection ended during the handshake");
         }

@@ -18,7 +18,7 @@ internal sealed class PeerLink
 {
     // The sender writes a frame up to this size itself, because its checksum and its copy cost less than a wake-up.
     private const int DirectBytes = 32 * 1024;
-    private const int LittleBytes = 4096;
+    private const int SmallBytes = 4096;
 
     private readonly object _gate = new();
     private readonly object _receiveGate = new();
@@ -30,7 +30,7 @@ internal sealed class PeerLink
     private readonly SendQueue _queue;
     private PeerConnection? _connection;
     private bool _writerWaits;
-    private bool _toldLoss;
+    private bool _hasReportedLoss;
     private bool _isClosing;
     private bool _isAborted;
     private bool _readerWaits;
@@ -109,8 +109,8 @@ internal sealed class PeerLink
 
             // A full bulk lane is not reported, because every shard would then doubt the peer. Raft detects the gap and
             // resends.
-            if (_toldLoss || (_connection is not null && !_isClosing && !isSystem)) { return; }
-            _toldLoss = true; // A series of dropped frames is reported only once.
+            if (_hasReportedLoss || (_connection is not null && !_isClosing && !isSystem)) { return; }
+            _hasReportedLoss = true; // A series of dropped frames is reported only once.
         }
 
         _receiver.Disconnected(Peer);
@@ -136,7 +136,7 @@ internal sealed class PeerLink
 
             _connection = connection;
             _queue.Drop();
-            _toldLoss = false;
+            _hasReportedLoss = false;
             _connects++;
             Monitor.PulseAll(_gate);
         }
@@ -162,7 +162,7 @@ internal sealed class PeerLink
             {
                 _connection = null;
                 _queue.Drop();
-                _toldLoss = false;
+                _hasReportedLoss = false;
                 Monitor.PulseAll(_gate);
             }
         }
@@ -265,7 +265,7 @@ internal sealed class PeerLink
     private void Admit(int bytes)
     {
         // Small frames, such as heartbeats, votes and acknowledgements, have a reserve that bulk cannot fill.
-        long limit = _options.ReceiveQueueBytes + (bytes <= LittleBytes ? _options.ReceiveQueueBytes / 16L : 0);
+        long limit = _options.ReceiveQueueBytes + (bytes <= SmallBytes ? _options.ReceiveQueueBytes / 16L : 0);
         lock (_receiveGate)
         {
             // If nothing waits, a frame of any size is admitted.

@@ -88,7 +88,7 @@ internal sealed partial class PeerNetwork : ICallConnections
             connection.Socket.Connect(address.Host, address.Port);
             connection.Open(_options.Streams(connection.Socket, address));
             ulong incarnation = PeerHandshake.Dial(connection.Stream, connection.Reader, _self, address.Node, purpose);
-            if (incarnation == 0 || !connection.TryGiveAway()) { return null; }
+            if (incarnation == 0 || !connection.TryTransfer()) { return null; }
             var call = new CallConnection(address.Node, connection.Socket, connection.Stream);
             Track(new(call, incarnation, IsDialed: true));
             return call;

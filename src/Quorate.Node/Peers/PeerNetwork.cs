@@ -72,7 +72,10 @@ internal sealed partial class PeerNetwork : IDisposable
             _links = _links.Add(address.Node, link);
         }
 
-        if (_self.Node.CompareTo(address.Node) < 0) { Spawn($"quorate-peer-{address.Node.Value:x}", () => CallForEver(link)); }
+        if (_self.Node.CompareTo(address.Node) < 0)
+        {
+            Spawn($"quorate-peer-{address.Node.Value:x}", () => DialUntilClosed(link));
+        }
     }
 
     // Forgets a peer: its connection ends and it is refused from now on.
@@ -254,7 +257,7 @@ internal sealed partial class PeerNetwork : IDisposable
             if (purpose != PeerPurpose.Link)
             {
                 link = null;
-                if (!connection.TryGiveAway()) { return; }
+                if (!connection.TryTransfer()) { return; }
                 var call = new CallConnection(peer.Node, socket, connection.Stream);
                 Track(new(call, peer.Incarnation, IsDialed: false));
                 taker!(call);
@@ -295,25 +298,27 @@ internal sealed partial class PeerNetwork : IDisposable
         link?.ReadFrames(connection);
     }
 
-    private void CallForEver(PeerLink link)
+    private void DialUntilClosed(PeerLink link)
     {
-        TimeSpan pause = _options.ReconnectLeast;
+        TimeSpan pause = _options.MinReconnectDelay;
         PeerAddress known = link.Address;
         PeerAddress turn = known;
         do
         {
             long start = Environment.TickCount64;
             if (link.Address != known) { known = turn = link.Address; }
-            if (!_receiver.IsStalled && !CallOnce(link, turn)) { turn = turn.Next ?? known; }
-            bool lasted = Environment.TickCount64 - start > 2 * _options.ReconnectMost.TotalMilliseconds;
-            pause = lasted ? _options.ReconnectLeast : TimeSpan.FromTicks(Math.Min(pause.Ticks * 2, _options.ReconnectMost.Ticks));
+            if (!_receiver.IsStalled && !DialOnce(link, turn)) { turn = turn.Next ?? known; }
+            bool lasted = Environment.TickCount64 - start > 2 * _options.MaxReconnectDelay.TotalMilliseconds;
+            pause = lasted
+                ? _options.MinReconnectDelay
+                : TimeSpan.FromTicks(Math.Min(pause.Ticks * 2, _options.MaxReconnectDelay.Ticks));
         }
         while (link.PauseBeforeDial(pause * (0.5 + (Random.Shared.NextDouble() / 2))));
     }
 
     // Dials the peer and, if that succeeds, reads until the connection ends. Returns false if the connection or its
     // handshake failed.
-    private bool CallOnce(PeerLink link, PeerAddress address)
+    private bool DialOnce(PeerLink link, PeerAddress address)
     {
         PeerConnection? connection = null;
         try

@@ -78,10 +78,10 @@ public sealed record PeerOptions
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>The minimum backoff before a reconnect. The backoff doubles, with jitter. Default: 50 ms.</summary>
-    public TimeSpan ReconnectLeast { get; init; } = TimeSpan.FromMilliseconds(50);
+    public TimeSpan MinReconnectDelay { get; init; } = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The maximum backoff before a reconnect. Default: 1 s, an election timeout.</summary>
-    public TimeSpan ReconnectMost { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan MaxReconnectDelay { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// The maximum number of incoming connections that have not completed the handshake. Default: 32.
@@ -93,7 +93,7 @@ public sealed record PeerOptions
 
     /// <summary>
     /// Answers a question from a caller that need not be a peer (<see cref="PeerInquiry"/>). It must be thread-safe,
-    /// and return at most <see cref="MostAnswerBytes"/>. Default: null, which refuses questions.
+    /// and return at most <see cref="MaxAnswerBytes"/>. Default: null, which refuses questions.
     /// </summary>
     public Func<ReadOnlyMemory<byte>, byte[]>? Answer { get; init; }
 
@@ -104,7 +104,7 @@ public sealed record PeerOptions
     public Func<ReadOnlyMemory<byte>, byte[]?>? AnswerMember { get; init; }
 
     /// <summary>The maximum size of an answer. The names and addresses of all members fit easily.</summary>
-    public const int MostAnswerBytes = 256 * 1024;
+    public const int MaxAnswerBytes = 256 * 1024;
 
     /// <summary>Creates the stream for a socket. Default: plain TCP.</summary>
     public PeerStreamFactory Streams { get; init; } = static (socket, _) => new NetworkStream(socket, ownsSocket: true);
@@ -124,7 +124,7 @@ public sealed record PeerOptions
 
         if (ReceiveQueueBytes < 64 * 1024)
         {
-            yield return $"peer.receiveQueueBytes is {ReceiveQueueBytes}; the least is 65536.";
+            yield return $"peer.receiveQueueBytes is {ReceiveQueueBytes}; the minimum is 65536.";
         }
 
         if (HandshakeTimeout <= TimeSpan.Zero || HandshakeTimeout > TimeSpan.FromMinutes(1))
@@ -138,12 +138,13 @@ public sealed record PeerOptions
                 "and at most 1 hour, so that one late ping does not end a connection.";
         }
 
-        if (ReconnectLeast <= TimeSpan.Zero || ReconnectMost < ReconnectLeast || ReconnectMost > TimeSpan.FromHours(1))
+        if (MinReconnectDelay <= TimeSpan.Zero || MaxReconnectDelay < MinReconnectDelay ||
+            MaxReconnectDelay > TimeSpan.FromHours(1))
         {
-            yield return $"peer.reconnectLeast is {ReconnectLeast} and peer.reconnectMost {ReconnectMost}; " +
-                "0 < least <= most <= 1 hour must hold.";
+            yield return $"peer.minReconnectDelay is {MinReconnectDelay} and peer.maxReconnectDelay " +
+                $"{MaxReconnectDelay}; 0 < min <= max <= 1 hour must hold.";
         }
 
-        if (MaxUnidentified < 1) { yield return $"peer.maxUnidentified is {MaxUnidentified}; the least is 1."; }
+        if (MaxUnidentified < 1) { yield return $"peer.maxUnidentified is {MaxUnidentified}; the minimum is 1."; }
     }
 }

@@ -24,13 +24,13 @@ public static class PeerTls
     private const byte HandshakeRecord = 0x16; // RFC 8446, 5.1.
 
     /// <summary>Returns a node's stream factory.</summary>
-    /// <param name="keeper">The node's certificates.</param>
+    /// <param name="certificates">The node's certificates.</param>
     /// <param name="listens">
     /// True if the node's own peer URL is https. Each peer's address decides whether it is dialed with TLS.
     /// </param>
-    public static PeerStreamFactory Streams(CertificateReloader keeper, bool listens) => (socket, dialed) =>
-        dialed is { IsTls: true } ? Dial(socket, dialed, keeper)
-        : dialed is null && listens ? Accept(socket, keeper)
+    public static PeerStreamFactory Streams(CertificateReloader certificates, bool listens) => (socket, dialed) =>
+        dialed is { IsTls: true } ? Dial(socket, dialed, certificates)
+        : dialed is null && listens ? Accept(socket, certificates)
         : new NetworkStream(socket, ownsSocket: true);
 
     // Returns the reason why a dialer cannot be the member that it claims to be, or null. A dialer that was not asked
@@ -46,13 +46,14 @@ public static class PeerTls
         stream is not SslStream { RemoteCertificate: not null }
         || members.Any(member => Objection(stream, member) is null);
 
-    private static SslStream Dial(Socket socket, PeerAddress peer, CertificateReloader keeper)
+    private static SslStream Dial(Socket socket, PeerAddress peer, CertificateReloader certificates)
     {
         TlsObjection? objection = null;
         var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
         try
         {
-            stream.AuthenticateAsClient(keeper.ForClient(peer.Host, o => objection = o, Tracker(socket, keeper)));
+            stream.AuthenticateAsClient(
+                certificates.ForClient(peer.Host, o => objection = o, Tracker(socket, certificates)));
             return stream;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -62,14 +63,14 @@ public static class PeerTls
         }
     }
 
-    private static SslStream Accept(Socket socket, CertificateReloader keeper)
+    private static SslStream Accept(Socket socket, CertificateReloader certificates)
     {
         RefusePlain(socket);
         TlsObjection? objection = null;
         var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
         try
         {
-            stream.AuthenticateAsServer(keeper.ForServer(o => objection = o, Tracker(socket, keeper)));
+            stream.AuthenticateAsServer(certificates.ForServer(o => objection = o, Tracker(socket, certificates)));
             return stream;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -80,8 +81,8 @@ public static class PeerTls
     }
 
     // The shutdown wakes the owner of the socket, which then closes it.
-    private static Action<RemoteChain> Tracker(Socket socket, CertificateReloader keeper) =>
-        chain => keeper.Track(chain, () => socket.SafeHandle.IsClosed, () =>
+    private static Action<RemoteChain> Tracker(Socket socket, CertificateReloader certificates) =>
+        chain => certificates.Track(chain, () => socket.SafeHandle.IsClosed, () =>
         {
             try
             {

@@ -94,7 +94,7 @@ internal static partial class SocketCalls
     private static partial int EpollControl(SafeFileHandle poll, int operation, SafeHandle subject, Span<uint> item);
 
     [LibraryImport("libc", EntryPoint = "epoll_wait", SetLastError = true)]
-    private static partial int EpollWait(SafeFileHandle poll, Span<uint> items, int most, int timeout);
+    private static partial int EpollWait(SafeFileHandle poll, Span<uint> items, int maxEvents, int timeout);
 
     [LibraryImport("libc", EntryPoint = "recv", SetLastError = true)]
     private static partial nint Receive(SafeSocketHandle socket, Span<byte> to, nint length, int flags);

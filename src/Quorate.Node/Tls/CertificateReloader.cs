@@ -17,7 +17,7 @@ namespace Quorate.Node.Tls;
 /// </remarks>
 public sealed class CertificateReloader
 {
-    private static readonly TimeSpan BetweenLooks = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan SoonExpired = TimeSpan.FromDays(7);
 
     private readonly Lock _gate = new();
@@ -27,7 +27,7 @@ public sealed class CertificateReloader
     private readonly Dictionary<string, (DateTimeOffset NotAfter, double Days)> _warned = [];
     private readonly ConcurrentDictionary<RemoteChain, (Func<bool> IsClosed, Action Close)> _connections = [];
     private volatile TlsMaterial _material;
-    private long _lastLook;
+    private long _lastCheck;
 
     // Identifies the unusable state of the files at the last check, so that it is logged once. Empty if they were
     // usable.
@@ -46,8 +46,8 @@ public sealed class CertificateReloader
         _log = log;
         _clock = clock ?? MemberClock.Real;
         _material = TlsMaterial.Load(options);
-        _lastLook = _clock.GetTimestamp();
-        Tell("certificate-loaded", _material);
+        _lastCheck = _clock.GetTimestamp();
+        LogLoaded("certificate-loaded", _material);
     }
 
     /// <summary>Checks that the files are usable, without keeping their contents.</summary>
@@ -85,7 +85,7 @@ public sealed class CertificateReloader
     public void CloseRevoked()
     {
         if (Options.RevocationFile is null) { return; }
-        lock (_gate) { Look(); }
+        lock (_gate) { ReloadIfChanged(); }
         RevocationList list = _material.Revoked!;
         List<string> subjects = [];
         foreach ((RemoteChain chain, (Func<bool> isClosed, Action close)) in _connections)
@@ -136,20 +136,24 @@ public sealed class CertificateReloader
 
     private TlsMaterial Current()
     {
-        if (_clock.GetElapsedTime(Volatile.Read(ref _lastLook)) < BetweenLooks || !_gate.TryEnter()) { return _material; }
+        if (_clock.GetElapsedTime(Volatile.Read(ref _lastCheck)) < CheckInterval || !_gate.TryEnter())
+        {
+            return _material;
+        }
+
         try
         {
-            Look();
+            ReloadIfChanged();
             return _material;
         }
         finally
         {
-            Volatile.Write(ref _lastLook, _clock.GetTimestamp());
+            Volatile.Write(ref _lastCheck, _clock.GetTimestamp());
             _gate.Exit();
         }
     }
 
-    private void Look()
+    private void ReloadIfChanged()
     {
         string state = "";
         try
@@ -165,7 +169,7 @@ public sealed class CertificateReloader
             if (state == _refused) { return; }
             _material = TlsMaterial.Parse(Options, contents);
             _refused = "";
-            Tell("certificate-reloaded", _material);
+            LogLoaded("certificate-reloaded", _material);
         }
         catch (TlsFileException e)
         {
@@ -178,13 +182,16 @@ public sealed class CertificateReloader
         }
     }
 
-    private void Tell(string name, TlsMaterial material)
+    private void LogLoaded(string name, TlsMaterial material)
     {
-        Tell(name, Options.CertificateFile, material.Context.TargetCertificate);
-        if (Options.CallerCertificateFile is { } caller) { Tell(name, caller, material.CallerContext.TargetCertificate); }
+        LogLoaded(name, Options.CertificateFile, material.Context.TargetCertificate);
+        if (Options.CallerCertificateFile is { } caller)
+        {
+            LogLoaded(name, caller, material.CallerContext.TargetCertificate);
+        }
     }
 
-    private void Tell(string name, string file, X509Certificate2 certificate)
+    private void LogLoaded(string name, string file, X509Certificate2 certificate)
     {
         DateTimeOffset expires = certificate.NotAfter.ToUniversalTime();
         bool isValid = certificate.NotBefore.ToUniversalTime() <= _clock.GetUtcNow() && _clock.GetUtcNow() + SoonExpired < expires;

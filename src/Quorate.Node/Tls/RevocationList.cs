@@ -53,7 +53,7 @@ internal sealed class RevocationList
         Convert.ToHexString(certificate.IssuerName.RawData),
         new BigInteger(certificate.SerialNumberBytes.Span, isUnsigned: false, isBigEndian: true));
 
-    // A CertificateList is SEQUENCE ( tbsCertList, algorithm, signature ). Only tbsCertList is read.
+    // A CertificateList is SEQUENCE { tbsCertList, algorithm, signature }. Only tbsCertList is read.
     private static void ReadList(byte[] der, ImmutableHashSet<(string, BigInteger)>.Builder revoked)
     {
         AsnReader list = new AsnReader(der, AsnEncodingRules.DER).ReadSequence().ReadSequence();

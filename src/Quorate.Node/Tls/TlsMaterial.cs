@@ -77,7 +77,7 @@ internal sealed class TlsMaterial
         AllowTlsResume = !_options.AsksCallers,
         RemoteCertificateValidationCallback = !_options.AsksCallers
             ? null
-            : (_, certificate, chain, errors) => Judge(certificate, chain, errors, host: null, refused, accepted),
+            : (_, certificate, chain, errors) => Validate(certificate, chain, errors, host: null, refused, accepted),
     };
 
     /// <summary>Returns the options for connecting to a server.</summary>
@@ -97,7 +97,7 @@ internal sealed class TlsMaterial
             CertificateChainPolicy = TrustPath.Policy(_authorities),
             AllowTlsResume = false,
             RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                _options.TakesAnyServer || Judge(certificate, chain, errors, host, refused, accepted),
+                _options.TakesAnyServer || Validate(certificate, chain, errors, host, refused, accepted),
         };
 
     /// <summary>Returns the validity periods of this side's certificates and of the CA.</summary>
@@ -149,7 +149,7 @@ internal sealed class TlsMaterial
         return SslStreamCertificateContext.Create(certificate, intermediates, offline: true);
     }
 
-    private bool Judge(
+    private bool Validate(
         X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors, string? host,
         Action<TlsObjection> refused, Action<RemoteChain>? accepted)
     {

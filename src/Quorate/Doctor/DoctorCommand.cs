@@ -75,7 +75,7 @@ internal static class DoctorCommand
         Finding? encryption = CheckKeys(settings, out MasterKeys? masters);
         List<Finding> findings =
         [
-            MachineChecks.Files(OpenFiles.Count().Most), MachineChecks.Memory(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes), MachineChecks.Clock(),
+            MachineChecks.Files(OpenFiles.Count().Limit), MachineChecks.Memory(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes), MachineChecks.Clock(),
             .. DiskChecks.All(settings.DataDir, verifyTime, masters), .. SettingChecks.Settings(settings, problems),
         ];
         if (encryption is not null) { findings.Add(encryption); }

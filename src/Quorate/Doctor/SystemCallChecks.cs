@@ -44,7 +44,7 @@ internal static class SystemCallChecks
         new(Systems.MacOS, "libc", "fcntl", Files),
         new(Systems.Linux, "libc", "fallocate fdatasync posix_fadvise statvfs sync_file_range syscall", Files),
         new(Unix, "libc", "clock_gettime", static _ => Clocks()),
-        new(Unix, "libc", "getrlimit", static _ => OpenFiles.Most() != 0),
+        new(Unix, "libc", "getrlimit", static _ => OpenFiles.Limit() != 0),
         new(Unix, "libc", "kill signal", static _ => StopSignals.CanSend()),
         new(Unix, "libc", "getppid getsid", static _ => ParentProcess.CanWatch()),
         new(Unix, "libc", "getpgrp tcgetpgrp", static _ => SuiteProcess.CanForward()),

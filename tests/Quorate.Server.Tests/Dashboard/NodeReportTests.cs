@@ -65,7 +65,7 @@ public sealed class NodeReportTests
         var log = new EventLog(NoLog.Instance);
         for (int i = 0; i < 1000; i++) { log.Write(LogSeverity.Error, "odd", new LogField("message", new string('\u0001', 10_000))); }
         byte[] answer = new NodeReport(node, node.Counters, log, "1").Answer(new ReportQuestion(0, 0, 0, 0).Write())!;
-        Assert.InRange(answer.Length, 1000, PeerOptions.MostAnswerBytes);
+        Assert.InRange(answer.Length, 1000, PeerOptions.MaxAnswerBytes);
         Assert.NotEmpty(ReportQuestion.ReadAnswer(answer)!["node"]!.AsObject());
         Assert.Equal(1000, (long)ReportQuestion.ReadAnswer(answer)!["events"]!.AsArray()[^1]![0]!); // The newest is there.
     }

@@ -31,7 +31,7 @@ public sealed class DiskWaitsTests
         int leftOut = 0;
         for (int i = 0; i < 10_000; i++)
         {
-            bool isNamed = _waits.MayName(i, now += Millisecond);
+            bool isNamed = _waits.MayPrefetch(i, now += Millisecond);
             _waits.Note(i, isNamed ? Fast : Slow);
             leftOut += isNamed ? 0 : 1;
         }
@@ -40,7 +40,7 @@ public sealed class DiskWaitsTests
         Assert.InRange(leftOut, 190, 210);
         for (int i = 0; i < 1000; i++)
         {
-            _ = _waits.MayName(i, now += Millisecond);
+            _ = _waits.MayPrefetch(i, now += Millisecond);
             _waits.Note(i, Fast);
         }
 

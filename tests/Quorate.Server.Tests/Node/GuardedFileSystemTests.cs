@@ -17,7 +17,7 @@ public sealed class GuardedFileSystemTests
     public void A_fast_writer_is_stopped_at_the_reserve_without_the_timer()
     {
         long free = 20 * MiB;
-        using var watch = new SpaceWatch(8 * MiB, () => new(100 * MiB, free), new RecordingLog(), static _ => { });
+        using var watch = new SpaceMonitor(8 * MiB, () => new(100 * MiB, free), new RecordingLog(), static _ => { });
         using IFile file = new GuardedFileSystem(new SimDisk(), watch.Admits).Open("file", OpenMode.Create);
         byte[] frame = new byte[MiB / 4];
         DiskException refusal = Assert.Throws<DiskException>(() =>
@@ -28,7 +28,7 @@ public sealed class GuardedFileSystemTests
         Assert.InRange(free, 7 * MiB, 8 * MiB);
 
         free = 20 * MiB;
-        watch.Look();
+        watch.Measure();
         file.Write(0, frame);
     }
 
@@ -36,7 +36,7 @@ public sealed class GuardedFileSystemTests
     public void Small_files_are_stopped_at_the_reserve_of_inodes_without_the_timer()
     {
         long free = 1000;
-        using var watch = new SpaceWatch(
+        using var watch = new SpaceMonitor(
             8 * MiB, () => new(100 * MiB, 100 * MiB) { TotalInodes = 1000, FreeInodes = free }, new RecordingLog(),
             static _ => { });
         var files = new GuardedFileSystem(new SimDisk(), watch.Admits, watch.AdmitsFile);

@@ -81,11 +81,11 @@ public sealed class InboxTests
     {
         long free = 2000;
         var changes = new List<bool>();
-        using var watch = new SpaceWatch(1000, () => new DiskSpace(100_000, free), new RecordingLog(), changes.Add);
+        using var watch = new SpaceMonitor(1000, () => new DiskSpace(100_000, free), new RecordingLog(), changes.Add);
         void See(long bytes)
         {
             free = bytes;
-            watch.Look();
+            watch.Measure();
         }
 
         See(1000);
@@ -102,7 +102,7 @@ public sealed class InboxTests
     [Fact]
     public async Task A_growing_log_causes_a_look_at_the_disk()
     {
-        using var watch = new SpaceWatch(1000, static () => new(100_000, 999), new RecordingLog(), static _ => { });
+        using var watch = new SpaceMonitor(1000, static () => new(100_000, 999), new RecordingLog(), static _ => { });
         watch.NoteWritten(1024 * 1024);
         await Eventually.TrueAsync(() => watch.IsNearlyFull);
     }
@@ -110,8 +110,8 @@ public sealed class InboxTests
     [Fact]
     public void On_a_small_disk_the_reserve_is_a_tenth_of_it()
     {
-        using var watch = new SpaceWatch(1_000_000, static () => new DiskSpace(5000, 501), new RecordingLog(), static _ => { });
-        watch.Look();
+        using var watch = new SpaceMonitor(1_000_000, static () => new DiskSpace(5000, 501), new RecordingLog(), static _ => { });
+        watch.Measure();
         Assert.False(watch.IsNearlyFull);
         Assert.Equal(501, watch.FreeBytes);
     }

@@ -23,13 +23,13 @@ public sealed class LoopCostTests
             Note("send");
             sent.Set();
         });
-        BriefAnswers.BeginTurn();
+        InlineReplies.BeginTurn();
         bool[] grouped =
         [
-            BriefAnswers.TryGroup(new Work(() => Note(BriefAnswers.TryFollow(send) ? "first" : "sent alone"))),
-            BriefAnswers.TryGroup(new Work(() => Note("second"))),
+            InlineReplies.TryGroup(new Work(() => Note(InlineReplies.TryFollow(send) ? "first" : "sent alone"))),
+            InlineReplies.TryGroup(new Work(() => Note("second"))),
         ];
-        BriefAnswers.EndTurn();
+        InlineReplies.EndTurn();
         Assert.Equal([true, true], grouped);
         Assert.True(sent.Wait(Eventually.Deadline));
         Assert.Equal(["first", "second", "send"], events.Select(static one => one.Name));
@@ -48,8 +48,8 @@ public sealed class LoopCostTests
         using var done = new CountdownEvent(writes);
         var helper = new Thread(() =>
         {
-            BriefAnswers.BeginHelp();
-            BriefAnswers.BeginTurn();
+            InlineReplies.BeginHelp();
+            InlineReplies.BeginTurn();
             foreach (int number in Enumerable.Range(0, writes))
             {
                 var reply = new Work(() =>
@@ -57,11 +57,11 @@ public sealed class LoopCostTests
                     lock (replies) { replies.Add((number, Environment.CurrentManagedThreadId)); }
                     done.Signal();
                 });
-                if (!BriefAnswers.TryKeep(reply, mayRead: false)) { BriefAnswers.TryGroup(reply); }
+                if (!InlineReplies.TryKeep(reply, mayRead: false)) { InlineReplies.TryGroup(reply); }
             }
 
-            BriefAnswers.EndTurn();
-            BriefAnswers.EndHelp();
+            InlineReplies.EndTurn();
+            InlineReplies.EndHelp();
             done.Wait(Eventually.Deadline); // No other thread can reuse its id meanwhile.
         });
         helper.Start();

@@ -70,9 +70,9 @@ public sealed class RequestTimesTests
     public void What_waits_is_remembered_up_to_a_bound_and_a_snapshot_costs_nothing()
     {
         var times = new EntryTimes();
-        for (int i = 1; i <= EntryTimes.Most; i++) { times.Note(i, new((ulong)i), new(0), new(0)); }
+        for (int i = 1; i <= EntryTimes.MaxInFlight; i++) { times.Note(i, new((ulong)i), new(0), new(0)); }
         Assert.Equal((1, 0, 0), Of(times, 1));
-        times.Note(5000, new(EntryTimes.Most + 1), new(0), new(0));
+        times.Note(5000, new(EntryTimes.MaxInFlight + 1), new(0), new(0));
         Assert.Equal((0, 0, 0), Of(times, 1));
         times.Note(6000, new(ulong.MaxValue / 2), new(ulong.MaxValue / 2), new(ulong.MaxValue / 2));
         Assert.Equal((6000, 6000, 6000), Of(times, ulong.MaxValue / 2));

@@ -27,8 +27,8 @@ internal sealed class PeerEnd : IPeerReceiver, IDisposable
             Listen = new IPEndPoint(IPAddress.Parse(address), port),
             HandshakeTimeout = Eventually.Deadline,
             IdleTimeout = Eventually.Deadline,
-            ReconnectLeast = TimeSpan.FromMilliseconds(5),
-            ReconnectMost = TimeSpan.FromMilliseconds(20),
+            MinReconnectDelay = TimeSpan.FromMilliseconds(5),
+            MaxReconnectDelay = TimeSpan.FromMilliseconds(20),
             LogInterval = TimeSpan.FromHours(1), // Tests count lines: a second one of a key never comes, however long a test takes.
         };
         Network = new(PeerIdentity.New(Cluster, Node), change?.Invoke(options) ?? options, this, Log, Clock);

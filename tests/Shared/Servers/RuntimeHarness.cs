@@ -72,7 +72,7 @@ internal sealed class Nodes : IDisposable
             PingInterval = TimeSpan.FromMilliseconds(50),
             IdleTimeout = TimeSpan.FromSeconds(10),
             HandshakeTimeout = TimeSpan.FromSeconds(10),
-            ReconnectMost = TimeSpan.FromMilliseconds(100),
+            MaxReconnectDelay = TimeSpan.FromMilliseconds(100),
         },
         ReserveBytes = 0,
         StopTimeout = TimeSpan.FromSeconds(30),

@@ -66,7 +66,7 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
         if (Moments is not null && EntryQuestion.Answer(question, Moments) is { } moments) { return moments; }
         if (ExposureQuestion.Answer(question, node, Kinds, Ports) is { } exposure) { return exposure; }
         if (ReportQuestion.Read(question) is not { } asked) { return null; }
-        lock (_gate) { return ReportSize.Fit(Make(asked), PeerOptions.MostAnswerBytes); }
+        lock (_gate) { return ReportSize.Fit(Make(asked), PeerOptions.MaxAnswerBytes); }
     }
 
     private JsonObject Make(ReportQuestion asked)

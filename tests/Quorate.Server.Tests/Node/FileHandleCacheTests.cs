@@ -7,7 +7,7 @@ using Xunit;
 namespace Quorate.Server.Tests.Node;
 
 /// <summary>More files are read than may be open.</summary>
-public sealed class FileRoomTests : IDisposable
+public sealed class FileHandleCacheTests : IDisposable
 {
     private const int Files = 20;
     private const int Most = 3;
@@ -16,7 +16,7 @@ public sealed class FileRoomTests : IDisposable
     private readonly RealFileSystem _files;
     private readonly IFile[] _opened;
 
-    public FileRoomTests()
+    public FileHandleCacheTests()
     {
         _files = new RealFileSystem(_directory.Path, Most);
         _files.CreateDirectory("d/e");
@@ -86,10 +86,10 @@ public sealed class FileRoomTests : IDisposable
     [Fact]
     public void A_file_without_a_name_is_not_closed_again()
     {
-        var room = new FileRoom(1, Open);
+        var room = new FileHandleCache(1, Open);
         ReadFile[] files = [.. Enumerable.Range(0, 3).Select(i => new ReadFile(PathOf(i), Open(PathOf(i)), new DiskWaits(), room))];
         foreach (ReadFile file in files) { room.Add(file); } // The first is closed.
-        room.Keep(PathOf(0));
+        room.Pin(PathOf(0));
         room.Open(files[0]);
         foreach (ReadFile file in files) { Assert.Equal(2, file.Read(0, new byte[2])); }
         foreach (ReadFile file in files) { file.Dispose(); }

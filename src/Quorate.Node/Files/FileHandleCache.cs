@@ -8,7 +8,7 @@ namespace Quorate.Node.Files;
  * more files than a process can keep open. A file that has not been read for a while is therefore closed, and its next
  * reader reopens it by its path. Before a file is deleted or renamed, it is pinned open.
  */
-internal sealed class FileRoom(long most, Func<string, SafeFileHandle> open)
+internal sealed class FileHandleCache(long maxOpen, Func<string, SafeFileHandle> open)
 {
     private readonly Lock _gate = new();
     // The open files that may be closed. The first is the next candidate.
@@ -36,7 +36,7 @@ internal sealed class FileRoom(long most, Func<string, SafeFileHandle> open)
         {
             SafeFileHandle handle = OpenAgain(file);
             // A file that was pinned while the reader waited for the lock stays out of the list, and so stays open.
-            if (file.Place.List is null && _files.Contains((file.Path, file.Number, file))) { Enter(file); }
+            if (file.ListNode.List is null && _files.Contains((file.Path, file.Number, file))) { Enter(file); }
             return handle;
         }
     }
@@ -47,13 +47,13 @@ internal sealed class FileRoom(long most, Func<string, SafeFileHandle> open)
         lock (_gate)
         {
             _files.Remove((file.Path, file.Number, file));
-            if (file.Place.List is not null) { _open.Remove(file.Place); }
+            if (file.ListNode.List is not null) { _open.Remove(file.ListNode); }
         }
     }
 
     // Pins the file at a path, or all files below a directory, so that they stay open until they are disposed of. This
     // must precede any deletion or rename that affects the path.
-    public void Keep(string path)
+    public void Pin(string path)
     {
         lock (_gate)
         {
@@ -66,21 +66,21 @@ internal sealed class FileRoom(long most, Func<string, SafeFileHandle> open)
                 // The file's next reader gets the error.
                 catch (Exception refusal) when (refusal is DiskException or CorruptFileException) { continue; }
                 _files.Remove(entry);
-                if (file.Place.List is not null) { _open.Remove(file.Place); }
+                if (file.ListNode.List is not null) { _open.Remove(file.ListNode); }
             }
         }
     }
 
     // Closes one file, because the process is out of descriptors. Returns false if none can be closed.
-    public bool TryMake()
+    public bool TryFreeDescriptor()
     {
         lock (_gate) { return TryCloseOne(); }
     }
 
     private void Enter(ReadFile file)
     {
-        _open.AddLast(file.Place);
-        while (_open.Count > most && TryCloseOne()) { }
+        _open.AddLast(file.ListNode);
+        while (_open.Count > maxOpen && TryCloseOne()) { }
     }
 
     private SafeFileHandle OpenAgain(ReadFile file)

@@ -6,7 +6,7 @@ using System.Text.Json;
 namespace Quorate.Node.Logging;
 
 /// <summary>Formats log lines. Thread-safe.</summary>
-internal sealed class LineForm
+internal sealed class LineFormatter
 {
     private const string MessageKey = "message";
 
@@ -15,7 +15,7 @@ internal sealed class LineForm
 
     /// <param name="format">The format of the lines.</param>
     /// <param name="clock">The source of their timestamps.</param>
-    public LineForm(LogFormat format, TimeProvider clock)
+    public LineFormatter(LogFormat format, TimeProvider clock)
     {
         _format = format;
         _clock = clock;

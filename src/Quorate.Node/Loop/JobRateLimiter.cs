@@ -5,28 +5,28 @@ namespace Quorate.Node.Loop;
  * file write on that thread then waits in Take. The log's segment job is limited too. Flushes and the log's own writes
  * are never limited.
  */
-internal sealed class JobPace : IDisposable
+internal sealed class JobRateLimiter : IDisposable
 {
     private const int PeriodMilliseconds = 100;
     private const int IdleMilliseconds = 1000;
 
     [ThreadStatic]
-    private static JobPace? _current;
+    private static JobRateLimiter? _current;
 
     private readonly object _gate = new();
-    private readonly PaceTuner _tuner;
+    private readonly RateTuner _tuner;
     private readonly LatencyCounter _syncs;
     private readonly Func<int> _pressure;
     // The count and total ticks of the log's fsyncs at the last sample.
     private readonly long[] _lastSyncs = new long[2];
-    private long _lookedAt;
+    private long _sampledAt;
     private long _bytes; // Written since the last sample.
-    private long _rate = PaceTuner.Unlimited;
+    private long _rate = RateTuner.Unlimited;
     private double _due; // When the next write may begin, in seconds on Clock.
     private long _waitedTicks;
     private bool _isStopping;
 
-    public JobPace(TimeSpan target, LatencyCounter syncs, Func<int> pressure)
+    public JobRateLimiter(TimeSpan target, LatencyCounter syncs, Func<int> pressure)
     {
         _tuner = new(target);
         _syncs = syncs;
@@ -35,7 +35,7 @@ internal sealed class JobPace : IDisposable
     }
 
     // The limiter of the job that this thread runs; null if its writes are not limited.
-    public static JobPace? Current => _current;
+    public static JobRateLimiter? Current => _current;
 
     public bool IsLimiting { get; }
 
@@ -45,9 +45,9 @@ internal sealed class JobPace : IDisposable
     public Func<object, int, bool> Wait { get; init; } = Monitor.Wait;
 
     // The bytes per second that compactions may write now. It is reported as unlimited while none is writing.
-    public long Rate => Milliseconds - Volatile.Read(ref _lookedAt) < IdleMilliseconds
+    public long Rate => Milliseconds - Volatile.Read(ref _sampledAt) < IdleMilliseconds
         ? Volatile.Read(ref _rate)
-        : PaceTuner.Unlimited;
+        : RateTuner.Unlimited;
 
     // The total time that writers have waited here.
     public TimeSpan Waited => new(Volatile.Read(ref _waitedTicks));
@@ -70,8 +70,8 @@ internal sealed class JobPace : IDisposable
             _bytes += bytes;
             double now = Now();
             double begin = Math.Max(now, _due);
-            _due = CurrentRate() == PaceTuner.Unlimited ? now : begin + ((double)bytes / _rate);
-            while (!_isStopping && CurrentRate() != PaceTuner.Unlimited && (now = Now()) < begin)
+            _due = CurrentRate() == RateTuner.Unlimited ? now : begin + ((double)bytes / _rate);
+            while (!_isStopping && CurrentRate() != RateTuner.Unlimited && (now = Now()) < begin)
             {
                 long before = Clock.GetTimestamp();
                 Wait(_gate, Math.Clamp((int)((begin - now) * 1000), 1, PeriodMilliseconds));
@@ -93,16 +93,16 @@ internal sealed class JobPace : IDisposable
     // Adjusts the rate once per period. The caller holds the lock. There is no timer, so an idle member stays asleep.
     private long CurrentRate()
     {
-        if (!IsLimiting || Milliseconds - _lookedAt < PeriodMilliseconds) { return _rate; }
-        TimeSpan period = TimeSpan.FromMilliseconds(Milliseconds - _lookedAt);
-        _lookedAt = Milliseconds;
+        if (!IsLimiting || Milliseconds - _sampledAt < PeriodMilliseconds) { return _rate; }
+        TimeSpan period = TimeSpan.FromMilliseconds(Milliseconds - _sampledAt);
+        _sampledAt = Milliseconds;
         LatencySummary syncs = _syncs.Read();
         long count = syncs.Count - _lastSyncs[0];
         long ticks = syncs.Total.Ticks - _lastSyncs[1];
         (_lastSyncs[0], _lastSyncs[1]) = (syncs.Count, syncs.Total.Ticks);
         TimeSpan mean = count > 0 ? new TimeSpan(ticks / count) : TimeSpan.Zero;
         (_rate, _bytes) = (_tuner.Next(new(_pressure(), count, mean, _bytes, period)), 0);
-        if (_rate == PaceTuner.Unlimited) { _due = 0; }
+        if (_rate == RateTuner.Unlimited) { _due = 0; }
         return _rate;
     }
 

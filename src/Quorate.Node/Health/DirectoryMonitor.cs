@@ -13,21 +13,21 @@ namespace Quorate.Node.Health;
 /// <param name="core">Knows the files of the replicas.</param>
 /// <param name="log">Knows the log's segments.</param>
 /// <param name="fail">Stops the node.</param>
-internal sealed class DirectoryWatch(string root, NodeCore core, WriteAheadLog log, Action<Exception> fail)
+internal sealed class DirectoryMonitor(string root, NodeCore core, WriteAheadLog log, Action<Exception> fail)
     : IDisposable
 {
-    private const int FilesPerLook = 256;
+    private const int FilesPerCheck = 256;
 
     // A replaced file can be detected only if the original is open. Files beyond this limit are only checked for
     // existence.
-    private readonly long _maxOpen = Platform.HasInodes ? Math.Clamp(OpenFiles.Most() / 32, 0, 2048) : 0;
+    private readonly long _maxOpen = Platform.HasInodes ? Math.Clamp(OpenFiles.Limit() / 32, 0, 2048) : 0;
     private readonly Dictionary<RequiredFile, (SafeFileHandle File, FileName Name)> _open = [];
     private readonly Lock _gate = new();
     private IEnumerator<RequiredFile>? _pass;
     private volatile bool _isDisposed;
 
     /// <summary>Checks the log, and the next files of the replicas. Called once a second.</summary>
-    public void Look()
+    public void Check()
     {
         lock (_gate)
         {
@@ -56,7 +56,7 @@ internal sealed class DirectoryWatch(string root, NodeCore core, WriteAheadLog l
         }
 
         _pass ??= core.RequiredFiles().GetEnumerator();
-        for (int count = 0; count < FilesPerLook; count++)
+        for (int count = 0; count < FilesPerCheck; count++)
         {
             if (!_pass.MoveNext())
             {

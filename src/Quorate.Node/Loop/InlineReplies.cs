@@ -12,9 +12,9 @@ namespace Quorate.Node.Loop;
  * A reply may have to read from the disk, and a peer's reader or the sync thread should not wait for that. After one
  * such wait, these threads leave the replies to reads to the pool for a second.
  */
-internal static class BriefAnswers
+internal static class InlineReplies
 {
-    private const int MostAtDoor = 64; // Further replies go to the thread pool, which writes them in parallel.
+    private const int MaxAtDoor = 64; // Further replies go to the thread pool, which writes them in parallel.
     private const int GroupSize = 32;
     private const long PoolMilliseconds = 1000;
 
@@ -33,7 +33,7 @@ internal static class BriefAnswers
     private static int _next; // The index in _answering of the next item to run.
 
     [ThreadStatic]
-    private static List<IThreadPoolWorkItem>? _ended;
+    private static List<IThreadPoolWorkItem>? _completed;
 
     [ThreadStatic]
     private static List<IThreadPoolWorkItem>? _spare;
@@ -50,16 +50,16 @@ internal static class BriefAnswers
     // The replies that this thread has yet to write go to the pool, so that they do not wait for the turn.
     public static void BeginHelp()
     {
-        PassOn();
+        PassToPool();
         _isHelping = true;
     }
 
     // Returns true if this thread keeps the reply, which EndHelp then runs. `mayRead` says that the reply reads a view.
     // `readsDisk` says that it will probably wait for the disk, so it is not queued behind other replies.
-    public static bool TryKeep(IThreadPoolWorkItem ended, bool mayRead, bool readsDisk = false)
+    public static bool TryKeep(IThreadPoolWorkItem completed, bool mayRead, bool readsDisk = false)
     {
         if (!_isHelping) { return false; }
-        List<IThreadPoolWorkItem> all = _ended ??= [];
+        List<IThreadPoolWorkItem> all = _completed ??= [];
         bool mayGroup = !mayRead && !DoorThread.IsLent && _isInTurn;
         if (mayGroup && _keepsWrite)
         {
@@ -70,9 +70,9 @@ internal static class BriefAnswers
         }
 
         if (mayGroup && _group is not null) { return false; }
-        if (all.Count >= (DoorThread.IsLent && !readsDisk ? MostAtDoor : 1)) { return false; }
+        if (all.Count >= (DoorThread.IsLent && !readsDisk ? MaxAtDoor : 1)) { return false; }
         if (mayRead && !DoorThread.IsLent && Environment.TickCount64 - Volatile.Read(ref _lastWait) < PoolMilliseconds) { return false; }
-        all.Add(ended);
+        all.Add(completed);
         _keepsWrite = mayGroup;
         return true;
     }
@@ -80,22 +80,22 @@ internal static class BriefAnswers
     public static void EndHelp()
     {
         (_isHelping, _keepsWrite) = (false, false);
-        if (_ended is not { Count: > 0 } ended) { return; }
-        _ended = _spare; // A caller that gets its reply may send a request at once, and so reenter this method.
+        if (_completed is not { Count: > 0 } completed) { return; }
+        _completed = _spare; // A caller that gets its reply may send a request at once, and so reenter this method.
         _spare = null;
-        Answer(ended);
-        _spare = ended;
+        Answer(completed);
+        _spare = completed;
     }
 
     public static void BeginTurn() => _isInTurn = true;
 
     // Returns true if the reply to a write joins a group of this turn. One pool thread wakes up for the whole group.
-    public static bool TryGroup(IThreadPoolWorkItem ended)
+    public static bool TryGroup(IThreadPoolWorkItem completed)
     {
         if (!_isInTurn) { return false; }
         Group group = _group ??= SpareGroups.Take() ?? new();
-        group.Ended.Add(ended);
-        if (group.Ended.Count == GroupSize) { QueueGroup(); }
+        group.Completed.Add(completed);
+        if (group.Completed.Count == GroupSize) { QueueGroup(); }
         return true;
     }
 
@@ -117,10 +117,10 @@ internal static class BriefAnswers
     {
         if (_answering is null) { return; }
         Volatile.Write(ref _lastWait, Environment.TickCount64);
-        PassOn();
+        PassToPool();
     }
 
-    private static void PassOn()
+    private static void PassToPool()
     {
         if (_answering is not { } answering) { return; }
         while (_next < answering.Count) { ThreadPool.UnsafeQueueUserWorkItem(answering[_next++], preferLocal: false); }
@@ -133,28 +133,28 @@ internal static class BriefAnswers
     }
 
     // This is reentrant: a caller that gets its reply may send its next request, and run a turn.
-    private static void Answer(List<IThreadPoolWorkItem> ended)
+    private static void Answer(List<IThreadPoolWorkItem> completed)
     {
         (IInlineCaller?, List<IThreadPoolWorkItem>?, int) outer = (DoorThread.Caller, _answering, _next);
-        (DoorThread.Caller, _answering, _next) = (null, ended, 0);
+        (DoorThread.Caller, _answering, _next) = (null, completed, 0);
         try
         {
-            while (_next < ended.Count) { ended[_next++].Execute(); }
+            while (_next < completed.Count) { completed[_next++].Execute(); }
         }
         finally
         {
             (DoorThread.Caller, _answering, _next) = outer;
-            ended.Clear();
+            completed.Clear();
         }
     }
 
     private sealed class Group : IThreadPoolWorkItem
     {
-        public List<IThreadPoolWorkItem> Ended { get; } = [];
+        public List<IThreadPoolWorkItem> Completed { get; } = [];
 
         public void Execute()
         {
-            Answer(Ended);
+            Answer(Completed);
             SpareGroups.Give(this);
         }
     }

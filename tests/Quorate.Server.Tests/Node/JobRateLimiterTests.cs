@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Quorate.Server.Tests.Node;
 
-public sealed class JobPaceTests
+public sealed class JobRateLimiterTests
 {
     private static readonly TimeSpan Target = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(100);
@@ -13,16 +13,16 @@ public sealed class JobPaceTests
     [Fact]
     public void The_pace_follows_the_latency_of_requests()
     {
-        var tuner = new PaceTuner(Target);
+        var tuner = new RateTuner(Target);
         long first = tuner.Next(new(Pressure: 0, Syncs: 10, MeanSync: Target * 2, Bytes: 0, Period));
         long slower = tuner.Next(new(0, 10, Target * 2, 0, Period));
         Assert.True(slower < first, $"{first}, then {slower}");
         for (int i = 0; i < 100; i++) { slower = tuner.Next(new(0, 10, Target * 2, 0, Period)); }
-        Assert.Equal(PaceTuner.LeastBytes, slower);
+        Assert.Equal(RateTuner.MinRate, slower);
         Assert.True(tuner.Next(new(0, 10, Target / 2, 0, Period)) > slower);
         long fastest = 0;
         for (int i = 0; i < 1000; i++) { fastest = tuner.Next(new(0, 10, Target / 2, fastest / 5, Period * 2)); }
-        Assert.Equal(PaceTuner.MostBytes, fastest);
+        Assert.Equal(RateTuner.MaxRate, fastest);
     }
 
     // Every five seconds, a full level 0 gives the merges new work. The disk is fast, so fsyncs never slow them.
@@ -32,7 +32,7 @@ public sealed class JobPaceTests
     [InlineData(400)]
     public void Merges_spread_their_work_and_keep_up(int mebibytesPerSecond)
     {
-        var tuner = new PaceTuner(Target);
+        var tuner = new RateTuner(Target);
         long demand = (long)mebibytesPerSecond << 20;
         (long backlog, long written, long fastest, int worst) = (0, 0, 0, 0);
         for (int period = 0; period < 6000; period++)
@@ -40,7 +40,7 @@ public sealed class JobPaceTests
             if (period % 50 == 0) { backlog += 5 * demand; }
             int pressure = (int)(250 * backlog / (5 * demand));
             long rate = tuner.Next(new(pressure, 10, Target / 10, written, Period));
-            written = Math.Min(backlog, Math.Min(rate, PaceTuner.MostBytes) / 10);
+            written = Math.Min(backlog, Math.Min(rate, RateTuner.MaxRate) / 10);
             backlog -= written;
             if (period >= 3000) { (fastest, worst) = (Math.Max(fastest, rate), Math.Max(worst, pressure)); }
         }
@@ -52,7 +52,7 @@ public sealed class JobPaceTests
     [Fact]
     public void Merges_that_fall_behind_exceed_their_average_at_once()
     {
-        var tuner = new PaceTuner(Target);
+        var tuner = new RateTuner(Target);
         long usual = 0;
         for (int i = 0; i < 1000; i++) { usual = tuner.Next(new(250, 10, Target / 10, Bytes: 0, Period)); }
         Assert.Equal(64L << 20, usual);
@@ -63,7 +63,7 @@ public sealed class JobPaceTests
     [Fact]
     public void Merges_that_are_behind_get_more_whatever_the_latency()
     {
-        var tuner = new PaceTuner(Target);
+        var tuner = new RateTuner(Target);
         long before = 0;
         foreach (int pressure in new[] { 0, 100, 300, 499 })
         {
@@ -73,15 +73,15 @@ public sealed class JobPaceTests
             before = rate;
         }
 
-        Assert.Equal(PaceTuner.Unlimited, tuner.Next(new(500, 10, Target * 5, 0, Period)));
-        Assert.Equal(PaceTuner.Unlimited, tuner.Next(new(0, Syncs: 0, TimeSpan.Zero, 0, Period)));
+        Assert.Equal(RateTuner.Unlimited, tuner.Next(new(500, 10, Target * 5, 0, Period)));
+        Assert.Equal(RateTuner.Unlimited, tuner.Next(new(0, Syncs: 0, TimeSpan.Zero, 0, Period)));
     }
 
     // Goal: a flush does not wait behind merges, however many there are: one thread is always left for it.
     [Fact]
     public void Merges_leave_a_thread_for_other_jobs()
     {
-        using var pace = new JobPace(TimeSpan.Zero, new LatencyCounter(), static () => 0);
+        using var pace = new JobRateLimiter(TimeSpan.Zero, new LatencyCounter(), static () => 0);
         using var release = new ManualResetEventSlim();
         using var flushed = new ManualResetEventSlim();
         using var merged = new CountdownEvent(3);
@@ -110,7 +110,7 @@ public sealed class JobPaceTests
         var syncs = new LatencyCounter();
         syncs.Add(Target * 2, 4096);
         FakeTime time = RunningClock();
-        using var pace = new JobPace(Target, syncs, Pressure) { Clock = time, Wait = Wait };
+        using var pace = new JobRateLimiter(Target, syncs, Pressure) { Clock = time, Wait = Wait };
         TimeSpan begun = time.Now;
         Thread[] merges = [.. Enumerable.Range(0, 7).Select(_ => new Thread(() => pace.Take(1024 * 1024)))];
         Array.ForEach(merges, static merge => merge.Start());
@@ -139,35 +139,35 @@ public sealed class JobPaceTests
     {
         var syncs = new LatencyCounter();
         FakeTime time = RunningClock();
-        using var pace = new JobPace(Target, syncs, static () => 0) { Clock = time };
+        using var pace = new JobRateLimiter(Target, syncs, static () => 0) { Clock = time };
         for (int i = 0; i < 1000; i++) { pace.Take(int.MaxValue); }
         time.Advance(Period);
         syncs.Add(Target / 10, 4096);
         pace.Take(1);
-        Assert.InRange(pace.Rate, (64L << 20) + 1, PaceTuner.Unlimited - 1);
+        Assert.InRange(pace.Rate, (64L << 20) + 1, RateTuner.Unlimited - 1);
     }
 
     // Goal: the last merge of a node that stops is not held up.
     [Fact]
     public void Nobody_waits_for_a_pace_that_has_ended()
     {
-        var pace = new JobPace(Target, new LatencyCounter(), static () => 0);
+        var pace = new JobRateLimiter(Target, new LatencyCounter(), static () => 0);
         pace.Dispose();
         pace.Run(() =>
         {
-            Assert.Same(pace, JobPace.Current);
-            for (int i = 0; i < 1000; i++) { JobPace.Current!.Take(int.MaxValue); }
+            Assert.Same(pace, JobRateLimiter.Current);
+            for (int i = 0; i < 1000; i++) { JobRateLimiter.Current!.Take(int.MaxValue); }
         });
-        Assert.Null(JobPace.Current);
+        Assert.Null(JobRateLimiter.Current);
     }
 
     [Fact]
     public void No_limit_is_reported_while_no_compaction_writes()
     {
         var syncs = new LatencyCounter();
-        using var pace = new JobPace(Target, syncs, static () => 0);
+        using var pace = new JobRateLimiter(Target, syncs, static () => 0);
         syncs.Add(Target * 2, 4096);
-        Assert.Equal(PaceTuner.Unlimited, pace.Rate);
+        Assert.Equal(RateTuner.Unlimited, pace.Rate);
     }
 
     private static FakeTime RunningClock()

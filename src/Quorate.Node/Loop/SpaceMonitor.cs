@@ -12,9 +12,9 @@ namespace Quorate.Node.Loop;
  * above the reserve, so that the state does not flap. The keyspace `default` may use half of the reserve, so it
  * outlasts a keyspace that fills the disk.
  */
-internal sealed class SpaceWatch : IDisposable
+internal sealed class SpaceMonitor : IDisposable
 {
-    private const long MinBytesPerLook = 512 * 1024;
+    private const long MinBytesPerCheck = 512 * 1024;
     private const string Refusal = "writes are refused (to default, below half of the reserve), reads continue";
 
     private readonly long _reserve;
@@ -28,7 +28,7 @@ internal sealed class SpaceWatch : IDisposable
     private long _totalBytes;
     private long _usableBytes = -1;
     private long _freeInodes = -1;
-    private long _filesBeforeLook;
+    private long _filesBeforeCheck;
     private long _writtenBytes; // Written to the log since the last measurement that the log triggered.
     private long _admittedBytes; // The same for the files of volumes.
     private volatile bool _isDisposed;
@@ -37,7 +37,7 @@ internal sealed class SpaceWatch : IDisposable
     private volatile bool _lacksInodes;
     private SpaceLevel _level;
 
-    public SpaceWatch(long reserveBytes, Func<DiskSpace> measure, INodeLog log, Action<bool> changed)
+    public SpaceMonitor(long reserveBytes, Func<DiskSpace> measure, INodeLog log, Action<bool> changed)
     {
         _reserve = reserveBytes;
         _measure = measure;
@@ -64,12 +64,12 @@ internal sealed class SpaceWatch : IDisposable
     // 0 if unknown.
     public long TotalBytes => Volatile.Read(ref _totalBytes);
 
-    private long BytesPerLook => Math.Max(MinBytesPerLook, (FreeBytes - _reserve) / 8);
+    private long BytesPerCheck => Math.Max(MinBytesPerCheck, (FreeBytes - _reserve) / 8);
 
     public void Start(Supervisor supervisor, TimeSpan period)
     {
-        Look();
-        _timer = supervisor.Every("space-watch", period, Look);
+        Measure();
+        _timer = supervisor.Every("space-watch", period, Measure);
     }
 
     // A fast writer can fill the reserve of a small disk between two periodic measurements. Only one thread at a time
@@ -77,34 +77,34 @@ internal sealed class SpaceWatch : IDisposable
     public void NoteWritten(long bytes)
     {
         _writtenBytes += bytes;
-        if (_writtenBytes < BytesPerLook) { return; }
+        if (_writtenBytes < BytesPerCheck) { return; }
         _writtenBytes = 0;
-        LookSoon();
+        MeasureSoon();
     }
 
-    public void LookSoon() =>
-        ThreadPool.UnsafeQueueUserWorkItem(static watch => watch.Look(), this, preferLocal: false);
+    public void MeasureSoon() =>
+        ThreadPool.UnsafeQueueUserWorkItem(static watch => watch.Measure(), this, preferLocal: false);
 
     // Returns true if a volume may create a file. It may wait for the disk. Thread-safe.
     public bool AdmitsFile()
     {
-        if (Interlocked.Decrement(ref _filesBeforeLook) < 0) { Look(); }
+        if (Interlocked.Decrement(ref _filesBeforeCheck) < 0) { Measure(); }
         return !_isNearlyFull;
     }
 
     // Returns true if a volume may write this many bytes. It may wait for the disk. Thread-safe.
     public bool Admits(long bytes)
     {
-        if (Interlocked.Add(ref _admittedBytes, bytes) >= BytesPerLook)
+        if (Interlocked.Add(ref _admittedBytes, bytes) >= BytesPerCheck)
         {
             Volatile.Write(ref _admittedBytes, 0);
-            Look();
+            Measure();
         }
 
         return !_isNearlyFull;
     }
 
-    public void Look()
+    public void Measure()
     {
         if (!_gate.TryEnter()) { return; } // Threads must not pile up behind a hanging disk.
         try
@@ -118,7 +118,7 @@ internal sealed class SpaceWatch : IDisposable
             bool hasInodes = space.TotalInodes > 0;
             Volatile.Write(ref _usableBytes, space.UsableBytes);
             Volatile.Write(ref _freeInodes, hasInodes ? space.FreeInodes : -1);
-            Volatile.Write(ref _filesBeforeLook, hasInodes ? (space.FreeInodes - inodes) / 8 : long.MaxValue);
+            Volatile.Write(ref _filesBeforeCheck, hasInodes ? (space.FreeInodes - inodes) / 8 : long.MaxValue);
             SpaceLevel level = new MemberDisk(space.TotalBytes, space.UsableBytes, RefusesWrites: false).Level;
             if (level != _level)
             {

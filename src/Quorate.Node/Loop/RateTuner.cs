@@ -6,7 +6,7 @@ namespace Quorate.Node.Loop;
 /// <param name="MeanSync">Their mean duration.</param>
 /// <param name="Bytes">The bytes that compactions wrote in the period.</param>
 /// <param name="Period">The length of the period, including the time in which no compaction ran.</param>
-internal readonly record struct PaceSample(int Pressure, long Syncs, TimeSpan MeanSync, long Bytes, TimeSpan Period);
+internal readonly record struct RateSample(int Pressure, long Syncs, TimeSpan MeanSync, long Bytes, TimeSpan Period);
 
 /// <summary>
 /// Computes how many bytes per second compactions may write. The rate grows while the log's fsyncs meet the target and
@@ -18,11 +18,11 @@ internal readonly record struct PaceSample(int Pressure, long Syncs, TimeSpan Me
 /// Additive increase with multiplicative decrease converges to a fair share, as in TCP (Chiu and Jain, 1989). This
 /// class reads no clock; the caller measures the periods.
 /// </remarks>
-internal sealed class PaceTuner(TimeSpan target)
+internal sealed class RateTuner(TimeSpan target)
 {
     public const long Unlimited = long.MaxValue;
-    public const long LeastBytes = 4L * 1024 * 1024; // Per second, without write pressure.
-    public const long MostBytes = 1024L * 1024 * 1024; // Per second. Current disks rarely sustain more.
+    public const long MinRate = 4L * 1024 * 1024; // Per second, without write pressure.
+    public const long MaxRate = 1024L * 1024 * 1024; // Per second. Current disks rarely sustain more.
     private const long StepBytes = 4L * 1024 * 1024; // The increase per period.
     // Writes are throttled from this pressure on, which hurts them more than a busy disk.
     public const int UrgentPressure = 500;
@@ -35,15 +35,15 @@ internal sealed class PaceTuner(TimeSpan target)
     private long _rate = MinCeiling;
     private double _average; // The moving average of the bytes that compactions write per second.
 
-    public long Next(PaceSample sample)
+    public long Next(RateSample sample)
     {
         _average = ((_average * AverageSeconds) + sample.Bytes) / (AverageSeconds + sample.Period.TotalSeconds);
         if (sample.Pressure >= UrgentPressure) { return Unlimited; }
         if (sample.Syncs == 0) { return Unlimited; }
         // It reaches about 20 times the minimum just below UrgentPressure.
-        long floor = LeastBytes + (LeastBytes * sample.Pressure / 25);
+        long floor = MinRate + (MinRate * sample.Pressure / 25);
         _rate = sample.MeanSync > target ? _rate - (_rate / 4) : _rate + StepBytes;
-        _rate = Math.Clamp(_rate, floor, MostBytes);
+        _rate = Math.Clamp(_rate, floor, MaxRate);
         return (long)Math.Min(_rate, Ceiling(sample.Pressure));
     }
 
