@@ -1,4 +1,5 @@
 using Microsoft.Win32.SafeHandles;
+using Quorate.Core;
 
 namespace Quorate.Node.Files;
 
@@ -7,7 +8,7 @@ internal sealed class ReadFile : RealFile
 {
     private readonly FileHandleCache _cache;
     private SafeFileHandle? _handle; // Null while the descriptor is closed.
-    private int _readers;
+    private int _readers; // The threads between BeginRead and EndRead. TryClose closes no handle that one of them has.
     private bool _wasRead = true;
 
     public ReadFile(string path, SafeFileHandle handle, DiskWaits waits, FileHandleCache cache)
@@ -74,5 +75,9 @@ internal sealed class ReadFile : RealFile
         }
     }
 
-    protected override void EndRead() => Interlocked.Decrement(ref _readers);
+    protected override void EndRead()
+    {
+        int readers = Interlocked.Decrement(ref _readers);
+        Invariant.Holds(readers >= 0, $"{Path} has {readers} readers");
+    }
 }

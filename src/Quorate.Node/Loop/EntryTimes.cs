@@ -9,7 +9,10 @@ internal sealed class EntryTimes
     public const int MaxInFlight = 1024;
     public const int Remembered = 4096; // Half a second of a busy shard, in 128 KiB. Callers ask within that time.
 
+    // The length is a power of two. The ring has the stamps of the last entries up to _logged, at index modulo length.
     private Stamps[] _ring = new Stamps[16];
+
+    // The last index that was stamped at each stage. A truncation lowers the first two, and the others never fall.
     private ulong _logged;
     private ulong _synced;
     private ulong _committed;

@@ -38,18 +38,23 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
 
     private readonly object _gate = new();
     private readonly InboxLimits _limits = new(maxRequests, maxRequestBytes);
+
+    // Posts append to _filling, which has _count items. The current turn reads _taken, which has _takenCount.
     private InboxItem[] _filling = new InboxItem[256];
     private InboxItem[] _taken = new InboxItem[256];
     private int _count;
     private int _takenCount;
-    private bool _loopSleeps;
+
+    // Invariant: at most one thread runs the loop, so _loopRuns and _isHelped are never both true. A thread becomes the
+    // helper only while _loopSleeps, and the loop's thread waits in Take until there is no helper.
     private bool _loopRuns;
     private bool _isHelped;
-    private bool _isLoopNeeded;
-    private bool _mustPause;
+    private bool _loopSleeps; // The loop's thread waits in Take for items, and no post has woken it yet.
+    private bool _isLoopNeeded; // The loop's own thread runs the next turn, so no thread may become the helper.
+    private bool _mustPause; // From TryPause until Resume. No turn begins meanwhile, except an owed one.
     private bool _isTurnOwed; // A series of control turns must not starve the loop.
-    private bool _owesPauseNotice;
-    private volatile bool _isClosed;
+    private bool _owesPauseNotice; // TryPause has failed, and Paused has not been called yet.
+    private volatile bool _isClosed; // Never becomes false again.
 
     /// <summary>Maps a shard to the first shard of its keyspace.</summary>
     public Func<ShardId, ShardId> KeyspaceOf { get; init; } = static shard => shard;
@@ -176,7 +181,11 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     /// <summary>Takes all waiting items. Only the current helper may call it.</summary>
     public ReadOnlySpan<InboxItem> TakeToHelp()
     {
-        lock (_gate) { return TakeAll(); }
+        lock (_gate)
+        {
+            CheckHelper();
+            return TakeAll();
+        }
     }
 
     /// <summary>Ends the caller's role as helper. The loop's thread continues if any work is left.</summary>
@@ -184,6 +193,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     {
         lock (_gate)
         {
+            CheckHelper();
             _isHelped = false;
             _isLoopNeeded = hasMore || _isClosed;
             NoticePause();
@@ -262,6 +272,9 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         _owesPauseNotice = false;
         Paused?.Invoke();
     }
+
+    private void CheckHelper() =>
+        Invariant.Holds(_isHelped && !_loopRuns, $"a helper is granted: {_isHelped}, the loop runs: {_loopRuns}");
 
     private ReadOnlySpan<InboxItem> TakeAll()
     {

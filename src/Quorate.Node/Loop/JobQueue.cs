@@ -17,6 +17,7 @@ internal sealed class JobQueue(int threads)
 
     public int Waiting { get; private set; }
 
+    // Invariant: the sum of the lanes' running jobs. Those of _jobs and _compactions are at most `threads` together.
     public int Running { get; private set; }
 
     public void Add(NodeJob job)
@@ -39,7 +40,9 @@ internal sealed class JobQueue(int threads)
 
     public void Finish(NodeJob job)
     {
-        LaneOf(job).Running--;
+        Lane lane = LaneOf(job);
+        Invariant.Holds(lane.Running > 0, $"a job of {job.Keyspace} has finished, but its lane runs none");
+        lane.Running--;
         Running--;
     }
 

@@ -134,6 +134,7 @@ internal sealed class NodeLoops : IPeerReceiver
         long heardAt = connection.HeardAt;
         uint loops = Core.LoopsFor(link.Peer, frame, ref heardAt);
         connection.HeardAt = heardAt;
+        Invariant.Holds(loops != 0, $"no loop would release the {frame.Length} bytes of a frame from {link.Peer}");
         for (int left = frame.Length; loops != 0;)
         {
             int share = left / BitOperations.PopCount(loops);

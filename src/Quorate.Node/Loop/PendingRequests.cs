@@ -24,6 +24,7 @@ internal sealed class PendingList
 
     public void Add(IPendingRequest request)
     {
+        Invariant.Holds(request.Previous is null && _first != request, $"a loop has taken a request twice");
         request.Next = _first;
         if (_first is not null) { _first.Previous = request; }
         _first = request;
@@ -62,10 +63,10 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     private ProposalBuffers? _buffers;
     private ProposeResult _result;
     private long _submitted;
-    private int _isEnded;
+    private int _isEnded; // Only the thread that changes it from 0 to 1 sets the result. It is 0 in the pool.
     private bool _isCancellable;
     private bool _repliesInline;
-    private bool _isFree;
+    private bool _isFree; // The request has ended, and only its caller still refers to it.
 
     [SetsRequiredMembers]
     public PendingProposal(LoopGuard guard) => _guard = guard;
@@ -81,6 +82,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
 
     public void Begin(ShardId shard, ReadOnlyMemory<byte> command, ProposalBuffers? buffers, CancellationToken token)
     {
+        Invariant.Holds(_isEnded == 0, $"a proposal for {Shard} was completed after its object was released");
         (Shard, Command, _buffers, _isCancellable, _repliesInline) = (shard, command, buffers, token.CanBeCanceled, DoorThread.Caller is not null);
         Order = buffers?.Order;
         (_submitted, Taken) = (Stopwatch.GetTimestamp(), 0);
@@ -215,6 +217,7 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
 
     public void Begin(ShardId shard, in ReadLevel level, CancellationToken token)
     {
+        Invariant.Holds(_isEnded == 0, $"a read of {Shard} was completed after its object was released");
         (Shard, Level, _isCancellable, _caller) = (shard, level, token.CanBeCanceled, DoorThread.Caller);
         (_submitted, Taken) = (Stopwatch.GetTimestamp(), 0);
         if (_isCancellable) { _cancellation = token.UnsafeRegister(static self => ((PendingRead)self!).Cancel(), this); }

@@ -37,8 +37,11 @@ internal sealed class SyncThread
     private readonly Thread _thread;
     private readonly LogQueue _waiting;
     private readonly List<LogBatch> _taken = new(8);
-    private bool _sleeps;
-    private bool _isClaimed; // A door's thread has the right to write the log, so the sync thread must not.
+    private bool _sleeps; // The sync thread waits in Take, and no post has woken it yet.
+
+    // Invariant: one thread at a time uses _log and _taken. That is a door's thread while this is true, and otherwise
+    // the sync thread. It becomes true only while _sleeps, and only the claiming thread resets it.
+    private bool _isClaimed;
     private bool _isStopping;
     private bool _mustPrepare = true; // The next segment must be prepared even if no batch arrives.
     private long _foundFull; // When a segment last failed for lack of space; 0 if the last attempt succeeded.
@@ -47,7 +50,7 @@ internal sealed class SyncThread
     private long _cpuTicks;
     private long _periodBegan = Stopwatch.GetTimestamp();
     private TimeSpan _lastSync;
-    private volatile bool _hasFailed;
+    private volatile bool _hasFailed; // Never becomes false again.
 
     public SyncThread(
         WriteAheadLog log, LogQueue queue, LatencyCounter latency, JobRateLimiter limiter,
@@ -152,6 +155,7 @@ internal sealed class SyncThread
     {
         try
         {
+            Invariant.Holds(_isClaimed == (Thread.CurrentThread != _thread), $"the log has a second writer");
             TimeSpan? began = ++_syncs % SyncsPerSample == 0 ? Libc.ThreadTime() : null;
             long start = Stopwatch.GetTimestamp();
             long bytes = 0;

@@ -108,7 +108,7 @@ internal sealed class LinkFrameReader(Stream stream)
 {
     // One read into this buffer yields many small frames. Large frames are read directly into their own arrays.
     private readonly byte[] _buffer = new byte[64 * 1024];
-    private int _start;
+    private int _start; // The unread bytes are _buffer[_start.._end].
     private int _end;
 
     public long BytesRead { get; private set; }

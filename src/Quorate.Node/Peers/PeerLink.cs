@@ -29,12 +29,12 @@ internal sealed class PeerLink
     private readonly Thread _writer;
     private readonly SendQueue _queue;
     private PeerConnection? _connection;
-    private bool _writerWaits;
+    private bool _writerWaits; // The writer holds no slice then, so a sender may write to the socket under _gate.
     private bool _hasReportedLoss;
     private bool _isClosing;
     private bool _isAborted;
     private bool _readerWaits;
-    private long _waitingReceiveBytes;
+    private long _waitingReceiveBytes; // Admitted and not yet released, so never negative. Guarded by _receiveGate.
     private long _sentBytes;
     private long _sentFrames;
     private long _directFrames;
@@ -213,6 +213,7 @@ internal sealed class PeerLink
     {
         lock (_receiveGate)
         {
+            Invariant.Holds(bytes <= _waitingReceiveBytes, $"{bytes} of {_waitingReceiveBytes} bytes from {Peer}");
             _waitingReceiveBytes -= bytes;
             if (_readerWaits) { Monitor.PulseAll(_receiveGate); }
         }

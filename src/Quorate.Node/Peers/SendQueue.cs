@@ -49,6 +49,7 @@ internal sealed class SendQueue(long maxLaneBytes)
     public ReadOnlySpan<byte> SealOnlyFrame()
     {
         _begun = _system.HasFrames ? _system : _bulk;
+        Invariant.Holds(Bytes == LinkFrame.BytesOf(_begun.Filling.Written), $"{Bytes} bytes wait, not one frame");
         LinkFrame.Seal(_begun.Filling);
         return _begun.Filling.Written;
     }
@@ -68,6 +69,7 @@ internal sealed class SendQueue(long maxLaneBytes)
         bool isBulkDue = _bulk.HasFrames && (!_system.HasFrames || _systemRun >= SystemRunBytes);
         Lane lane = _begun ?? (isBulkDue ? _bulk : _system);
         FrameSlice slice = lane.Take() with { Sent = _begunBytes };
+        Invariant.Holds(slice.Sent < slice.Length, $"{slice.Sent} bytes are sent of a slice of {slice.Length}");
         (_begun, _begunBytes) = (null, 0);
         _systemRun = lane == _system && _bulk.HasFrames ? _systemRun + slice.Length : 0;
         return slice;
