@@ -16,15 +16,15 @@ internal enum IdleStep
 /// <summary>Decides when an idle server returns memory. A collection stops all threads, so it must be rare.</summary>
 internal sealed class IdleSchedule
 {
-    private const long MinGrowthBytes = 16L * 1024 * 1024; // Of the resident memory, since the last collection.
-    private const long MinFlushedBytes = 4L * 1024 * 1024; // Of memtables. Their log entries are freed with them.
-    private const long ManyGroups = 100; // Have released their memory since the last collection.
+    private const long MinGrowthBytes = 16L * 1024 * 1024; // Growth of the resident memory since the last collection.
+    private const long MinFlushedBytes = 4L * 1024 * 1024; // Flushed memtables. Their log entries are freed with them.
+    private const long ManyGroups = 100; // Groups that have released their memory since the last collection.
 
     // A load may need little CPU time, because it waits for the disk. A follower sees it only in its memtables.
     private const long MaxRequests = 100;
     private const long MaxWrittenBytes = 32 * 1024;
 
-    // CPU time in a second: ticks, heartbeats, and a request now and then.
+    // The CPU time per second of an idle server: ticks, heartbeats, and an occasional request.
     private static readonly TimeSpan MaxWork = TimeSpan.FromMilliseconds(100);
 
     private readonly Func<long> _residentBytes;
@@ -33,8 +33,8 @@ internal sealed class IdleSchedule
     private long _requests;
     private bool _isWriting;
     private long _quietSeconds;
-    private long _rested; // Groups, as of the last second.
-    private long _restedBefore; // And as of the last collection.
+    private long _rested; // How often groups have released their memory, as of the last second.
+    private long _restedBefore; // The same, as of the last collection.
     private long _unflushed;
     private long _peakUnflushed; // Since the last collection.
     private long _secondsWithoutWrites;

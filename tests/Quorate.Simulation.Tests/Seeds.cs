@@ -102,6 +102,7 @@ internal static class Seeds
         ("groups", 42), // A fault removed the only voter of a shard, which a server refuses.
         ("notifications", 98001020), // The check took its hashes before the last commit record was gone.
         ("redis", 734010), // Timers never ended while the date stood still just before a key's deadline.
+        ("planner", 97104039), // The files that a removed replica had failed to delete stayed open.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

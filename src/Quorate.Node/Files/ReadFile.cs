@@ -1,26 +1,27 @@
 using Microsoft.Win32.SafeHandles;
+using Quorate.Core;
 
 namespace Quorate.Node.Files;
 
-// A file that is only read. While nobody does, its room may close it.
+// A read-only file. FileHandleCache may close its descriptor while no thread reads it.
 internal sealed class ReadFile : RealFile
 {
-    private readonly FileRoom _room;
-    private SafeFileHandle? _handle; // Null: closed.
-    private int _readers;
+    private readonly FileHandleCache _cache;
+    private SafeFileHandle? _handle; // Null while the descriptor is closed.
+    private int _readers; // The threads between BeginRead and EndRead. TryClose closes no handle that one of them has.
     private bool _wasRead = true;
 
-    public ReadFile(string path, SafeFileHandle handle, DiskWaits waits, FileRoom room)
+    public ReadFile(string path, SafeFileHandle handle, DiskWaits waits, FileHandleCache cache)
         : base(path, handle, waits)
     {
-        (_handle, _room) = (handle, room);
-        Place = new(this);
+        (_handle, _cache) = (handle, cache);
+        ListNode = new(this);
     }
 
-    // Among the files of the room that are open.
-    public LinkedListNode<ReadFile> Place { get; }
+    // This file's node in FileHandleCache's list of files that may be closed.
+    public LinkedListNode<ReadFile> ListNode { get; }
 
-    // Tells it from others of the same name.
+    // Distinguishes this file from others with the same path.
     public long Number { get; set; }
 
     public SafeFileHandle? Handle
@@ -29,7 +30,8 @@ internal sealed class ReadFile : RealFile
         set => Volatile.Write(ref _handle, value);
     }
 
-    // The room's. False: somebody reads it, or has since this was last asked.
+    // Closes the descriptor, under FileHandleCache's lock. Returns false if the file is being read, or was
+    // read since the last attempt.
     public bool TryClose()
     {
         if (_wasRead)
@@ -38,11 +40,11 @@ internal sealed class ReadFile : RealFile
             return false;
         }
 
-        // Readers count themselves before they look for the handle: so either they do not find it, or they are seen here.
+        // A reader increments _readers before it loads the handle. So either it finds no handle, or it is counted here.
         SafeFileHandle? handle = Interlocked.Exchange(ref _handle, null);
         if (Volatile.Read(ref _readers) > 0)
         {
-            Handle = handle; // Who did not find it waits for the room.
+            Handle = handle; // A reader that found no handle waits for FileHandleCache's lock, and then gets this one.
             return false;
         }
 
@@ -52,7 +54,7 @@ internal sealed class ReadFile : RealFile
 
     public override void Dispose()
     {
-        _room.Remove(this);
+        _cache.Remove(this);
         Handle?.Dispose();
         base.Dispose();
     }
@@ -64,7 +66,7 @@ internal sealed class ReadFile : RealFile
         if (Handle is { } open) { return open; }
         try
         {
-            return _room.Open(this);
+            return _cache.Open(this);
         }
         catch
         {
@@ -73,5 +75,9 @@ internal sealed class ReadFile : RealFile
         }
     }
 
-    protected override void EndRead() => Interlocked.Decrement(ref _readers);
+    protected override void EndRead()
+    {
+        int readers = Interlocked.Decrement(ref _readers);
+        Invariant.Holds(readers >= 0, $"{Path} has {readers} readers");
+    }
 }

@@ -6,10 +6,11 @@ using Quorate.Replication;
 namespace Quorate.Node.Health;
 
 /// <summary>Collects the problems of a node. It reads only memory, so it answers while the disk hangs.</summary>
-internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceWatch space, Supervisor tasks, INodeLog log)
+internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceMonitor space, Supervisor tasks, INodeLog log)
 {
     private readonly (long Turns, int Seconds)[] _progress = new (long, int)[loops.All.Length];
-    private volatile int _secondsWithoutTurn; // Counted, not measured: a paused process has no stalled loop.
+    // This counts checks instead of time, so a suspended process does not look stalled.
+    private volatile int _secondsWithoutTurn;
 
     /// <summary>The checks that doors have added.</summary>
     public ConcurrentQueue<Func<IEnumerable<HealthProblem>>> DoorChecks { get; } = new();
@@ -47,7 +48,7 @@ internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceWatch spac
     }
 
     /// <summary>Checks that each loop runs, which a read from a stalled disk prevents. Called once a second.</summary>
-    public void CheckLoop()
+    public void CheckLoops()
     {
         foreach (NodeLoop loop in loops.All)
         {

@@ -24,36 +24,42 @@ internal readonly record struct InboxItem(
     InboxKind Kind, object? Subject = null, object? Detail = null, ReadOnlyMemory<byte> Frame = default, int Share = 0);
 
 /// <summary>
-/// What waits for a loop. Any thread posts, and a turn takes all at once. The inbox also decides who runs the loop:
-/// its own thread, a thread that brings work, or nobody during a control turn.
+/// The queue of work for one loop. Any thread may post, and a turn takes all items at once. The inbox also decides
+/// which thread runs the loop: its own, a helper (a thread that brings work and runs the turn itself), or none during a
+/// control turn.
 /// </summary>
 /// <remarks>
 /// Requests are limited here, and frames by their links. All other items are limited by what the loop has started.
 /// </remarks>
 internal sealed class Inbox(int maxRequests, long maxRequestBytes)
 {
-    private const int LittleBytes = 4096;
+    private const int SmallBytes = 4096;
     private const int RoundBytes = 32 * 1024; // An entry with about a hundred small writes.
 
     private readonly object _gate = new();
     private readonly InboxLimits _limits = new(maxRequests, maxRequestBytes);
+
+    // Posts append to _filling, which has _count items. The current turn reads _taken, which has _takenCount.
     private InboxItem[] _filling = new InboxItem[256];
     private InboxItem[] _taken = new InboxItem[256];
     private int _count;
     private int _takenCount;
-    private bool _loopSleeps;
+
+    // Invariant: at most one thread runs the loop, so _loopRuns and _isHelped are never both true. A thread becomes the
+    // helper only while _loopSleeps, and the loop's thread waits in Take until there is no helper.
     private bool _loopRuns;
     private bool _isHelped;
-    private bool _loopIsAskedFor;
-    private bool _mustPause;
+    private bool _loopSleeps; // The loop's thread waits in Take for items, and no post has woken it yet.
+    private bool _isLoopNeeded; // The loop's own thread runs the next turn, so no thread may become the helper.
+    private bool _mustPause; // From TryPause until Resume. No turn begins meanwhile, except an owed one.
     private bool _isTurnOwed; // A series of control turns must not starve the loop.
-    private bool _owesPauseNotice;
-    private volatile bool _isClosed;
+    private bool _owesPauseNotice; // TryPause has failed, and Paused has not been called yet.
+    private volatile bool _isClosed; // Never becomes false again.
 
-    /// <summary>Gives the first shard of a shard's keyspace.</summary>
+    /// <summary>Maps a shard to the first shard of its keyspace.</summary>
     public Func<ShardId, ShardId> KeyspaceOf { get; init; } = static shard => shard;
 
-    /// <summary>Is called when the turn ends for which <see cref="TryPause"/> has failed.</summary>
+    /// <summary>Called at the end of the turn that made <see cref="TryPause"/> fail.</summary>
     public Action? Paused { get; init; }
 
     /// <summary>False if only the loop's own thread may run it.</summary>
@@ -69,7 +75,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         get { lock (_gate) { return _limits.Waiting; } }
     }
 
-    /// <summary>True if a helping thread does what waits sooner than the loop's thread would wake up.</summary>
+    /// <summary>True if a helper can handle the waiting items sooner than the loop's thread would wake up.</summary>
     public bool HasLittle
     {
         get { lock (_gate) { return !_mustPause && (_count is 1 or 2 || (_count > 0 && DoorThread.IsLent)); } }
@@ -138,12 +144,12 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     {
         long bytes = 0;
         foreach (LogBatch batch in batches) { bytes += batch.Loop == loop ? batch.Records.Bytes : 0; }
-        bool isLittle =
-            DoorThread.IsLent || (hasTime ? bytes <= RoundBytes : batches.Count == 1 && bytes <= LittleBytes);
+        bool isSmall =
+            DoorThread.IsLent || (hasTime ? bytes <= RoundBytes : batches.Count == 1 && bytes <= SmallBytes);
         lock (_gate)
         {
             if (_isClosed) { return false; }
-            bool helps = mayHelp && isLittle && TryBeginHelp();
+            bool helps = mayHelp && isSmall && TryBeginHelp();
             foreach (LogBatch batch in batches)
             {
                 if (batch.Loop == loop) { Add(new InboxItem(InboxKind.Persisted, batch), wakes: !isDeferred); }
@@ -177,25 +183,33 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
-    /// <summary>Takes all that waits, for a thread that helps.</summary>
+    /// <summary>Takes all waiting items. Only the current helper may call it.</summary>
     public ReadOnlySpan<InboxItem> TakeToHelp()
     {
-        lock (_gate) { return TakeAll(); }
+        lock (_gate)
+        {
+            CheckHelper();
+            return TakeAll();
+        }
     }
 
-    /// <summary>Ends the help. The loop's thread continues if anything is left.</summary>
+    /// <summary>Ends the caller's role as helper. The loop's thread continues if any work is left.</summary>
     public void EndHelp(bool hasMore)
     {
         lock (_gate)
         {
+            CheckHelper();
             _isHelped = false;
-            _loopIsAskedFor = hasMore || _isClosed;
+            _isLoopNeeded = hasMore || _isClosed;
             NoticePause();
-            if (_count > 0 || _loopIsAskedFor || !_loopSleeps) { Monitor.PulseAll(_gate); }
+            if (_count > 0 || _isLoopNeeded || !_loopSleeps) { Monitor.PulseAll(_gate); }
         }
     }
 
-    /// <summary>Takes all that waits, in order, or waits up to the timeout. Valid until the next call.</summary>
+    /// <summary>
+    /// Takes all waiting items in order, after waiting up to the timeout if there are none. Only the loop's thread
+    /// calls it. The result is valid until items are taken again.
+    /// </summary>
     public ReadOnlySpan<InboxItem> Take(int timeoutMilliseconds)
     {
         lock (_gate)
@@ -214,7 +228,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
             }
 
             while (_isHelped || (_mustPause && !_isTurnOwed)) { Monitor.Wait(_gate); }
-            (_loopIsAskedFor, _isTurnOwed, _loopRuns) = (false, false, true);
+            (_isLoopNeeded, _isTurnOwed, _loopRuns) = (false, false, true);
             return TakeAll();
         }
     }
@@ -241,7 +255,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     {
         lock (_gate)
         {
-            (_mustPause, _owesPauseNotice, _loopIsAskedFor, _isTurnOwed) = (false, false, true, true);
+            (_mustPause, _owesPauseNotice, _isLoopNeeded, _isTurnOwed) = (false, false, true, true);
             Monitor.PulseAll(_gate);
         }
     }
@@ -264,6 +278,9 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         Paused?.Invoke();
     }
 
+    private void CheckHelper() =>
+        Invariant.Holds(_isHelped && !_loopRuns, $"a helper is granted: {_isHelped}, the loop runs: {_loopRuns}");
+
     private ReadOnlySpan<InboxItem> TakeAll()
     {
         Array.Clear(_taken, 0, _takenCount); // The array must not keep old items alive.
@@ -278,7 +295,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
 
     private bool TryTakeLoop()
     {
-        if (!_loopSleeps || _isHelped || _loopIsAskedFor || _isClosed || _mustPause) { return false; }
+        if (!_loopSleeps || _isHelped || _isLoopNeeded || _isClosed || _mustPause) { return false; }
         _isHelped = AcceptsHelp && DoorThread.MayHelp;
         return _isHelped;
     }

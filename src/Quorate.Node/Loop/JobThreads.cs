@@ -2,20 +2,21 @@ using Quorate.Replication;
 
 namespace Quorate.Node.Loop;
 
-// The threads for long work: flushes, compactions and snapshot files. NodeCore bounds the number of jobs, JobQueue
-// orders them, and JobPace limits what compactions write. One thread beyond `count` is the system shards' reserve.
+// The threads for background jobs: flushes, compactions and snapshot files. NodeCore bounds the number of jobs,
+// JobQueue orders them, and JobRateLimiter limits the write rate of compactions. There are `count` threads, and one
+// more that is reserved for the system shards.
 internal sealed class JobThreads
 {
     private readonly object _gate = new();
     private readonly JobQueue _queue;
     private readonly Action<NodeJob, Exception?> _done;
     private readonly Thread[] _threads;
-    private readonly JobPace? _pace;
+    private readonly JobRateLimiter? _limiter;
     private bool _isStopping;
 
-    public JobThreads(int count, Action<NodeJob, Exception?> done, JobPace? pace = null)
+    public JobThreads(int count, Action<NodeJob, Exception?> done, JobRateLimiter? limiter = null)
     {
-        _pace = pace;
+        _limiter = limiter;
         _done = done;
         _queue = new(count);
         _threads = new Thread[count + 1];
@@ -41,7 +42,7 @@ internal sealed class JobThreads
         }
     }
 
-    // Drops what has not begun and waits for the rest. False if a job still runs when the time is up.
+    // Drops the waiting jobs and waits for the running ones. Returns false if one still runs after the timeout.
     public bool Stop(TimeSpan timeout)
     {
         long until = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
@@ -61,10 +62,10 @@ internal sealed class JobThreads
             Exception? failure = null;
             try
             {
-                if (job.IsMerge && _pace is not null) { _pace.Run(job.Run); }
+                if (job.IsMerge && _limiter is not null) { _limiter.Run(job.Run); }
                 else { job.Run(); }
             }
-            catch (Exception e) { failure = e; } // NodeCore decides what it means.
+            catch (Exception e) { failure = e; } // NodeCore decides how to handle it.
             lock (_gate)
             {
                 _queue.Finish(job);

@@ -7,14 +7,16 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /// <summary>
-/// Runs one <see cref="ShardLoop"/>. A turn takes all that waits in the inbox, runs the due ticks, passes the items on
-/// and flushes. The loop's own thread runs it or, while that sleeps, the thread that brings it work.
+/// Runs one <see cref="ShardLoop"/>. A turn takes all items from the inbox, runs the due ticks, passes the items to the
+/// ShardLoop and flushes it. The loop's own thread runs the turn or, while that thread sleeps, a helper: the thread
+/// that brings the work.
 /// </summary>
 internal sealed class NodeLoop : INodeHost
 {
-    public const int StallSeconds = 5; // Without a turn. An idle loop turns ten times a second.
+    // A loop without a turn for this long is stalled. An idle loop has ten turns a second.
+    public const int StallSeconds = 5;
 
-    private const int MostTurnsAtDoor = 8;
+    private const int MaxTurnsAtDoor = 8;
     private const int TurnsPerSample = 13; // A prime, because turns repeat in short cycles.
     private const int TicksAfterJob = 10; // A job's successor often starts at the next tick.
 
@@ -29,10 +31,10 @@ internal sealed class NodeLoop : INodeHost
     private long _stopUntil = long.MaxValue;
     private volatile bool _isReadyToStop;
     private long _turns;
-    private long _stallsAt = long.MaxValue; // In Environment.TickCount64.
+    private long _stallsAt = long.MaxValue; // When the loop counts as stalled, in Environment.TickCount64.
     private long _cpuTicks;
     private TimeSpan _owedSleep;
-    private int _jobTicks; // Left of TicksAfterJob.
+    private int _jobTicks; // The remaining ticks of TicksAfterJob, which are not postponed.
 
     public NodeLoop(NodeLoops loops, int index, NodeRuntimeOptions options, LargeCommandTurn largeTurn)
     {
@@ -56,12 +58,12 @@ internal sealed class NodeLoop : INodeHost
 
     public long Turns => Volatile.Read(ref _turns);
 
-    /// <summary>An estimate from a sample of the turns, whichever thread has run them.</summary>
+    /// <summary>The loop's CPU time, estimated from a sample of its turns on any thread.</summary>
     public TimeSpan CpuTime => new(Volatile.Read(ref _cpuTicks));
 
     public long SkippedTicks => _clock.Skipped;
 
-    public int MostPressure => _statuses.MostPressure;
+    public int MaxPressure => _statuses.MaxPressure;
 
     public bool IsStalled => Environment.TickCount64 >= Volatile.Read(ref _stallsAt);
 
@@ -86,7 +88,10 @@ internal sealed class NodeLoop : INodeHost
 
     public bool Join(int milliseconds) => _thread.Join(milliseconds);
 
-    /// <summary>On the system loop: all loops end once they are ready to stop, or at that TickCount64.</summary>
+    /// <summary>
+    /// Begins a graceful stop. All loops end once they are ready, or when TickCount64 reaches <paramref name="until"/>.
+    /// Only the system loop calls it.
+    /// </summary>
     public void StopBy(long until)
     {
         _loops.Core.BeginStop();
@@ -96,7 +101,7 @@ internal sealed class NodeLoop : INodeHost
     public void Post(Action action) => Inbox.Post(new(InboxKind.Action, action));
 
     /// <summary>Calls a function in a turn of this loop, or in a control turn.</summary>
-    /// <exception cref="OperationCanceledException">The loop has ended first.</exception>
+    /// <exception cref="OperationCanceledException">The loop ended before it completed the call.</exception>
     public Task<T> CallAsync<T>(Func<T> function, bool needsControl = false)
     {
         var call = new LoopCall<T>(function, needsControl);
@@ -104,25 +109,25 @@ internal sealed class NodeLoop : INodeHost
         return call.Task;
     }
 
-    /// <summary>Runs the turn that the inbox has granted. A door's thread first brings its other requests.</summary>
+    /// <summary>Runs the turn that the inbox has granted. A lent thread first submits its other requests.</summary>
     public void HelpSoon()
     {
         if (!DoorThread.TryOwe(this)) { Help(); }
     }
 
     /// <summary>
-    /// Runs a few turns in place of the sleeping thread, which saves a lone client two wake-ups. Long work is left to
-    /// that thread, because the caller has other clients.
+    /// Runs a few turns in place of the loop's sleeping thread, which saves a single client two wake-ups. Long work is
+    /// left to the loop's thread, because the caller has other clients to serve.
     /// </summary>
     public void Help()
     {
         bool hasMore = true;
-        BriefAnswers.BeginHelp();
+        InlineReplies.BeginHelp();
         DoorThread.RunsLoop = true;
         try
         {
-            int most = DoorThread.IsLent ? MostTurnsAtDoor : 3;
-            for (int turn = 0; turn < most && (hasMore || Inbox.HasLittle) && !Guard.HasFailed; turn++)
+            int maxTurns = DoorThread.IsLent ? MaxTurnsAtDoor : 3;
+            for (int turn = 0; turn < maxTurns && (hasMore || Inbox.HasLittle) && !Guard.HasFailed; turn++)
             {
                 hasMore = RunTurn(Inbox.TakeToHelp());
                 if (!_loop.IsBusy) { continue; }
@@ -139,7 +144,7 @@ internal sealed class NodeLoop : INodeHost
             bool sleepsTooLong = _clock.IsPostponed && !MayPostpone;
             DoorThread.RunsLoop = false;
             Inbox.EndHelp(hasMore || sleepsTooLong || _stopUntil != long.MaxValue || Guard.HasFailed);
-            BriefAnswers.EndHelp();
+            InlineReplies.EndHelp();
         }
     }
 
@@ -174,7 +179,7 @@ internal sealed class NodeLoop : INodeHost
     void INodeHost.Published(ShardId shard)
     {
         Guard.Times.Published();
-        _loops.Listeners.Tell(shard);
+        _loops.Listeners.Notify(shard);
     }
 
     void INodeHost.Progressed(ShardId shard, LogIndex last, LogIndex durable, LogIndex commit) =>
@@ -196,7 +201,7 @@ internal sealed class NodeLoop : INodeHost
         DoorThread.RunsLoop = true;
         try
         {
-            bool hasMore = true; // Opening may have left something to do.
+            bool hasMore = true; // Opening the replicas may have left work to do.
             while (!Guard.HasFailed && !Inbox.IsClosed && !HasStopped())
             {
                 int postponable = MayPostpone ? _loop.TicksBeforeHeartbeat : 0;
@@ -234,9 +239,9 @@ internal sealed class NodeLoop : INodeHost
 
         foreach (ref readonly InboxItem item in items) { Handle(item); }
         bool hasMore;
-        BriefAnswers.BeginTurn();
+        InlineReplies.BeginTurn();
         try { hasMore = _loop.Flush(); }
-        finally { BriefAnswers.EndTurn(); }
+        finally { InlineReplies.EndTurn(); }
         _turns++;
         _statuses.EndTurn(_loop, ticks);
         _isReadyToStop = _loop.IsReadyToStop;
@@ -318,7 +323,7 @@ internal sealed class NodeLoop : INodeHost
         Inbox.Close();
         foreach (ref readonly InboxItem item in Inbox.Take(0))
         {
-            // The loop never saw these, so nothing happened.
+            // NodeCore never saw these items, so they had no effect.
             switch (item.Subject)
             {
                 case PendingProposal proposal: proposal.Refuse(RequestOutcome.Stopping); break;
@@ -330,7 +335,8 @@ internal sealed class NodeLoop : INodeHost
 
         foreach (ILoopCall call in _awaitingControl) { call.Abandon(); }
 
-        // The others may have happened, or may happen yet. After a graceful end, closing the replicas answers them.
+        // The requests that NodeCore has seen may have taken effect, or may still. After a graceful stop, closing the
+        // replicas completes them.
         if (Guard.HasFailed) { Guard.Pending.AbandonAll(RequestOutcome.Unknown); }
         if (Index > 0) { return; }
         foreach (NodeLoop other in _loops.All.Skip(1))

@@ -1,30 +1,32 @@
 namespace Quorate.Node.Loop;
 
 /*
- * Bounds what merges write, in bytes a second. A job thread enters its pace before it runs a merge; from then on each write of a
- * file on that thread waits its turn. Flushes and all else on the disk are never held up here.
+ * A rate limiter for the writes of compactions, like RocksDB's RateLimiter. A thread runs a job through Run, and each
+ * file write on that thread then waits in Take. The log's segment job is limited too. Flushes and the log's own writes
+ * are never limited.
  */
-internal sealed class JobPace : IDisposable
+internal sealed class JobRateLimiter : IDisposable
 {
     private const int PeriodMilliseconds = 100;
     private const int IdleMilliseconds = 1000;
 
     [ThreadStatic]
-    private static JobPace? _current;
+    private static JobRateLimiter? _current;
 
     private readonly object _gate = new();
-    private readonly PaceTuner _tuner;
+    private readonly RateTuner _tuner;
     private readonly LatencyCounter _syncs;
     private readonly Func<int> _pressure;
-    private readonly long[] _lastSyncs = new long[2]; // Count and ticks at the last look.
-    private long _lookedAt;
-    private long _bytes; // Since the last look.
-    private long _rate = PaceTuner.Unlimited;
-    private double _due; // When the next write may begin, in seconds of the clock.
+    // The count and total ticks of the log's fsyncs at the last sample.
+    private readonly long[] _lastSyncs = new long[2];
+    private long _sampledAt;
+    private long _bytes; // Written since the last sample.
+    private long _rate = RateTuner.Unlimited;
+    private double _due; // When the next write may begin, in seconds on Clock.
     private long _waitedTicks;
     private bool _isStopping;
 
-    public JobPace(TimeSpan target, LatencyCounter syncs, Func<int> pressure)
+    public JobRateLimiter(TimeSpan target, LatencyCounter syncs, Func<int> pressure)
     {
         _tuner = new(target);
         _syncs = syncs;
@@ -32,8 +34,8 @@ internal sealed class JobPace : IDisposable
         IsLimiting = target > TimeSpan.Zero;
     }
 
-    // The pace of the thread's job, if it has one.
-    public static JobPace? Current => _current;
+    // The limiter of the job that this thread runs; null if its writes are not limited.
+    public static JobRateLimiter? Current => _current;
 
     public bool IsLimiting { get; }
 
@@ -42,17 +44,17 @@ internal sealed class JobPace : IDisposable
     // Releases the lock until it is pulsed, or until that many milliseconds have passed on the clock.
     public Func<object, int, bool> Wait { get; init; } = Monitor.Wait;
 
-    // Bytes a second that merges may write now. There is no limit while none is writing.
-    public long Rate => Milliseconds - Volatile.Read(ref _lookedAt) < IdleMilliseconds
+    // The bytes per second that compactions may write now. It is reported as unlimited while none is writing.
+    public long Rate => Milliseconds - Volatile.Read(ref _sampledAt) < IdleMilliseconds
         ? Volatile.Read(ref _rate)
-        : PaceTuner.Unlimited;
+        : RateTuner.Unlimited;
 
-    // How long merges have waited here, in all.
+    // The total time that writers have waited here.
     public TimeSpan Waited => new(Volatile.Read(ref _waitedTicks));
 
     private long Milliseconds => (long)Clock.GetElapsedTime(0).TotalMilliseconds;
 
-    // Runs something at this pace.
+    // Runs a job on this thread, and limits the rate of its file writes.
     public void Run(Action job)
     {
         _current = this;
@@ -60,7 +62,7 @@ internal sealed class JobPace : IDisposable
         finally { _current = null; }
     }
 
-    // Waits until so many bytes may be written.
+    // Blocks until the caller may write this many bytes.
     public void Take(int bytes)
     {
         lock (_gate)
@@ -68,8 +70,8 @@ internal sealed class JobPace : IDisposable
             _bytes += bytes;
             double now = Now();
             double begin = Math.Max(now, _due);
-            _due = CurrentRate() == PaceTuner.Unlimited ? now : begin + ((double)bytes / _rate);
-            while (!_isStopping && CurrentRate() != PaceTuner.Unlimited && (now = Now()) < begin)
+            _due = CurrentRate() == RateTuner.Unlimited ? now : begin + ((double)bytes / _rate);
+            while (!_isStopping && CurrentRate() != RateTuner.Unlimited && (now = Now()) < begin)
             {
                 long before = Clock.GetTimestamp();
                 Wait(_gate, Math.Clamp((int)((begin - now) * 1000), 1, PeriodMilliseconds));
@@ -78,7 +80,7 @@ internal sealed class JobPace : IDisposable
         }
     }
 
-    // Jobs that are out run to their end as fast as they can.
+    // Lifts the limit, so that running jobs finish as fast as they can.
     public void Dispose()
     {
         lock (_gate)
@@ -88,19 +90,19 @@ internal sealed class JobPace : IDisposable
         }
     }
 
-    // The caller holds the lock. No timer does this, so an idle member does not wake up for it.
+    // Adjusts the rate once per period. The caller holds the lock. There is no timer, so an idle member stays asleep.
     private long CurrentRate()
     {
-        if (!IsLimiting || Milliseconds - _lookedAt < PeriodMilliseconds) { return _rate; }
-        TimeSpan period = TimeSpan.FromMilliseconds(Milliseconds - _lookedAt);
-        _lookedAt = Milliseconds;
+        if (!IsLimiting || Milliseconds - _sampledAt < PeriodMilliseconds) { return _rate; }
+        TimeSpan period = TimeSpan.FromMilliseconds(Milliseconds - _sampledAt);
+        _sampledAt = Milliseconds;
         LatencySummary syncs = _syncs.Read();
         long count = syncs.Count - _lastSyncs[0];
         long ticks = syncs.Total.Ticks - _lastSyncs[1];
         (_lastSyncs[0], _lastSyncs[1]) = (syncs.Count, syncs.Total.Ticks);
         TimeSpan mean = count > 0 ? new TimeSpan(ticks / count) : TimeSpan.Zero;
         (_rate, _bytes) = (_tuner.Next(new(_pressure(), count, mean, _bytes, period)), 0);
-        if (_rate == PaceTuner.Unlimited) { _due = 0; }
+        if (_rate == RateTuner.Unlimited) { _due = 0; }
         return _rate;
     }
 

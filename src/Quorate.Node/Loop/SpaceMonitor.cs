@@ -7,14 +7,14 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /*
- * Looks how many bytes and inodes the disk has left, once a second and as the log grows.
- * Below the reserve commands are refused, so that the log can still end
- * segments and flushes can still finish; a quarter more than the reserve is needed to go back, so that it does not flap.
- * The keyspace `default` may use half of the reserve, so it outlasts a keyspace that fills the disk.
+ * Measures the disk's free bytes and inodes, once a second and as the log grows. Below the reserve, commands are
+ * refused, so that the log can still close segments and flushes can still finish. They are accepted again at a quarter
+ * above the reserve, so that the state does not flap. The keyspace `default` may use half of the reserve, so it
+ * outlasts a keyspace that fills the disk.
  */
-internal sealed class SpaceWatch : IDisposable
+internal sealed class SpaceMonitor : IDisposable
 {
-    private const long MinBytesPerLook = 512 * 1024;
+    private const long MinBytesPerCheck = 512 * 1024;
     private const string Refusal = "writes are refused (to default, below half of the reserve), reads continue";
 
     private readonly long _reserve;
@@ -28,8 +28,8 @@ internal sealed class SpaceWatch : IDisposable
     private long _totalBytes;
     private long _usableBytes = -1;
     private long _freeInodes = -1;
-    private long _filesBeforeLook;
-    private long _writtenBytes; // To the log, since the last look that it has caused.
+    private long _filesBeforeCheck;
+    private long _writtenBytes; // Written to the log since the last measurement that the log triggered.
     private long _admittedBytes; // The same for the files of volumes.
     private volatile bool _isDisposed;
     private volatile bool _isNearlyFull;
@@ -37,7 +37,7 @@ internal sealed class SpaceWatch : IDisposable
     private volatile bool _lacksInodes;
     private SpaceLevel _level;
 
-    public SpaceWatch(long reserveBytes, Func<DiskSpace> measure, INodeLog log, Action<bool> changed)
+    public SpaceMonitor(long reserveBytes, Func<DiskSpace> measure, INodeLog log, Action<bool> changed)
     {
         _reserve = reserveBytes;
         _measure = measure;
@@ -56,59 +56,60 @@ internal sealed class SpaceWatch : IDisposable
     // The value that this member reports to the others. It is negative if unknown.
     public long UsableBytes => Volatile.Read(ref _usableBytes);
 
-    // Negative: the file system has no such limit.
+    // Negative if the file system has no inode limit.
     public long FreeInodes => Volatile.Read(ref _freeInodes);
 
     public long FreeBytes => Volatile.Read(ref _freeBytes);
 
-    // 0: not known.
+    // 0 if unknown.
     public long TotalBytes => Volatile.Read(ref _totalBytes);
 
-    private long BytesPerLook => Math.Max(MinBytesPerLook, (FreeBytes - _reserve) / 8);
+    private long BytesPerCheck => Math.Max(MinBytesPerCheck, (FreeBytes - _reserve) / 8);
 
     public void Start(Supervisor supervisor, TimeSpan period)
     {
-        Look();
-        _timer = supervisor.Every("space-watch", period, Look);
+        Measure();
+        _timer = supervisor.Every("space-watch", period, Measure);
     }
 
-    // A fast writer fills the reserve of a small disk in less than a period. One thread at a time calls this.
+    // A fast writer can fill the reserve of a small disk between two periodic measurements. Only one thread at a time
+    // calls this.
     public void NoteWritten(long bytes)
     {
         _writtenBytes += bytes;
-        if (_writtenBytes < BytesPerLook) { return; }
+        if (_writtenBytes < BytesPerCheck) { return; }
         _writtenBytes = 0;
-        LookSoon();
+        MeasureSoon();
     }
 
-    public void LookSoon() =>
-        ThreadPool.UnsafeQueueUserWorkItem(static watch => watch.Look(), this, preferLocal: false);
+    public void MeasureSoon() =>
+        ThreadPool.UnsafeQueueUserWorkItem(static watch => watch.Measure(), this, preferLocal: false);
 
-    // True if a file beside the log may be created. Any thread that may wait for the disk.
+    // Returns true if a volume may create a file. It may wait for the disk. Thread-safe.
     public bool AdmitsFile()
     {
-        if (Interlocked.Decrement(ref _filesBeforeLook) < 0) { Look(); }
+        if (Interlocked.Decrement(ref _filesBeforeCheck) < 0) { Measure(); }
         return !_isNearlyFull;
     }
 
-    // True if a write beside the log may go ahead. Any thread that may wait for the disk.
+    // Returns true if a volume may write this many bytes. It may wait for the disk. Thread-safe.
     public bool Admits(long bytes)
     {
-        if (Interlocked.Add(ref _admittedBytes, bytes) >= BytesPerLook)
+        if (Interlocked.Add(ref _admittedBytes, bytes) >= BytesPerCheck)
         {
             Volatile.Write(ref _admittedBytes, 0);
-            Look();
+            Measure();
         }
 
         return !_isNearlyFull;
     }
 
-    public void Look()
+    public void Measure()
     {
-        if (!_gate.TryEnter()) { return; } // A disk that hangs must not gather threads.
+        if (!_gate.TryEnter()) { return; } // Threads must not pile up behind a hanging disk.
         try
         {
-            if (_isDisposed) { return; } // A look may create the reserve file.
+            if (_isDisposed) { return; } // A measurement could create the reserve file again.
             DiskSpace space = _measure();
             Volatile.Write(ref _freeBytes, space.FreeBytes);
             Volatile.Write(ref _totalBytes, space.TotalBytes);
@@ -117,7 +118,7 @@ internal sealed class SpaceWatch : IDisposable
             bool hasInodes = space.TotalInodes > 0;
             Volatile.Write(ref _usableBytes, space.UsableBytes);
             Volatile.Write(ref _freeInodes, hasInodes ? space.FreeInodes : -1);
-            Volatile.Write(ref _filesBeforeLook, hasInodes ? (space.FreeInodes - inodes) / 8 : long.MaxValue);
+            Volatile.Write(ref _filesBeforeCheck, hasInodes ? (space.FreeInodes - inodes) / 8 : long.MaxValue);
             SpaceLevel level = new MemberDisk(space.TotalBytes, space.UsableBytes, RefusesWrites: false).Level;
             if (level != _level)
             {
@@ -132,7 +133,7 @@ internal sealed class SpaceWatch : IDisposable
             if (isNearlyFull == _isNearlyFull) { return; }
 
             _isNearlyFull = isNearlyFull;
-            _changed(isNearlyFull); // First: whoever reads the line may act on it at once.
+            _changed(isNearlyFull); // This precedes the log line, because an operator may act on that line at once.
             _log.Write(
                 isNearlyFull ? LogSeverity.Error : LogSeverity.Info, isNearlyFull ? "disk-nearly-full" : "disk-has-room",
                 new LogField("free-bytes", space.FreeBytes), new LogField("reserve-bytes", reserve),
@@ -158,7 +159,8 @@ internal sealed class SpaceWatch : IDisposable
     {
         _isDisposed = true;
         _timer?.Dispose();
-        if (_gate.TryEnter(TimeSpan.FromSeconds(1))) { _gate.Exit(); } // Waits for a look, unless the disk hangs.
+        // Waits for a running measurement, unless the disk hangs.
+        if (_gate.TryEnter(TimeSpan.FromSeconds(1))) { _gate.Exit(); }
     }
 
     private static long Threshold(long reserve, bool isBelow) => isBelow ? reserve + (reserve / 4) : reserve;

@@ -1,0 +1,161 @@
+namespace Quorate.Node.Loop;
+
+/*
+ * Chooses the thread that runs the continuation of a completed request, if its caller only writes a reply
+ * (DoorThread.Caller).
+ *
+ * A thread that runs a turn in place of the loop (NodeLoop.Help) runs such continuations itself, as soon as it has
+ * released the loop, so no other thread need wake up. A door's thread keeps up to 64, because its job is to serve
+ * clients. Any other thread keeps only the first, and the thread pool runs the rest in parallel. The replies to several
+ * writes all go to the pool, as a group.
+ *
+ * A reply may have to read from the disk, and a peer's reader or the sync thread should not wait for that. After one
+ * such wait, these threads leave the replies to reads to the pool for a second.
+ */
+internal static class InlineReplies
+{
+    private const int MaxAtDoor = 64; // Further replies go to the thread pool, which writes them in parallel.
+    private const int GroupSize = 32;
+    private const long PoolMilliseconds = 1000;
+
+    private static readonly SpareRequests<Group> SpareGroups = new();
+
+    // When a reply last waited for the disk, in Environment.TickCount64.
+    private static long _lastWait = -PoolMilliseconds;
+
+    [ThreadStatic]
+    private static bool _isHelping;
+
+    [ThreadStatic]
+    private static List<IThreadPoolWorkItem>? _answering;
+
+    [ThreadStatic]
+    private static int _next; // The index in _answering of the next item to run.
+
+    [ThreadStatic]
+    private static List<IThreadPoolWorkItem>? _completed;
+
+    [ThreadStatic]
+    private static List<IThreadPoolWorkItem>? _spare;
+
+    [ThreadStatic]
+    private static bool _isInTurn;
+
+    [ThreadStatic]
+    private static Group? _group;
+
+    [ThreadStatic]
+    private static bool _keepsWrite; // The thread is not lent, and the only reply that it has kept is that of a write.
+
+    // The replies that this thread has yet to write go to the pool, so that they do not wait for the turn.
+    public static void BeginHelp()
+    {
+        PassToPool();
+        _isHelping = true;
+    }
+
+    // Returns true if this thread keeps the reply, which EndHelp then runs. `mayRead` says that the reply reads a view.
+    // `readsDisk` says that it will probably wait for the disk, so it is not queued behind other replies.
+    public static bool TryKeep(IThreadPoolWorkItem completed, bool mayRead, bool readsDisk = false)
+    {
+        if (!_isHelping) { return false; }
+        List<IThreadPoolWorkItem> all = _completed ??= [];
+        bool mayGroup = !mayRead && !DoorThread.IsLent && _isInTurn;
+        if (mayGroup && _keepsWrite)
+        {
+            // If this reply were sent ahead of the others, its client's next write would get an entry of its own.
+            _keepsWrite = false;
+            TryGroup(all[0]);
+            all.Clear();
+        }
+
+        if (mayGroup && _group is not null) { return false; }
+        if (all.Count >= (DoorThread.IsLent && !readsDisk ? MaxAtDoor : 1)) { return false; }
+        if (mayRead && !DoorThread.IsLent && Environment.TickCount64 - Volatile.Read(ref _lastWait) < PoolMilliseconds) { return false; }
+        all.Add(completed);
+        _keepsWrite = mayGroup;
+        return true;
+    }
+
+    public static void EndHelp()
+    {
+        (_isHelping, _keepsWrite) = (false, false);
+        if (_completed is not { Count: > 0 } completed) { return; }
+        _completed = _spare; // A caller that gets its reply may send a request at once, and so reenter this method.
+        _spare = null;
+        Answer(completed);
+        _spare = completed;
+    }
+
+    public static void BeginTurn() => _isInTurn = true;
+
+    // Returns true if the reply to a write joins a group of this turn. One pool thread wakes up for the whole group.
+    public static bool TryGroup(IThreadPoolWorkItem completed)
+    {
+        if (!_isInTurn) { return false; }
+        Group group = _group ??= SpareGroups.Take() ?? new();
+        group.Completed.Add(completed);
+        if (group.Completed.Count == GroupSize) { QueueGroup(); }
+        return true;
+    }
+
+    public static void EndTurn()
+    {
+        _isInTurn = false;
+        QueueGroup();
+    }
+
+    // Returns true if this thread will run the send after its current replies, so that they share one system call.
+    public static bool TryFollow(IThreadPoolWorkItem send)
+    {
+        _answering?.Add(send);
+        return _answering is not null;
+    }
+
+    // The thread is about to wait for the disk, so it passes its remaining replies to the pool.
+    public static void NoteWait()
+    {
+        if (_answering is null) { return; }
+        Volatile.Write(ref _lastWait, Environment.TickCount64);
+        PassToPool();
+    }
+
+    private static void PassToPool()
+    {
+        if (_answering is not { } answering) { return; }
+        while (_next < answering.Count) { ThreadPool.UnsafeQueueUserWorkItem(answering[_next++], preferLocal: false); }
+    }
+
+    private static void QueueGroup()
+    {
+        if (_group is { } group) { ThreadPool.UnsafeQueueUserWorkItem(group, preferLocal: false); }
+        _group = null;
+    }
+
+    // This is reentrant: a caller that gets its reply may send its next request, and run a turn.
+    private static void Answer(List<IThreadPoolWorkItem> completed)
+    {
+        (IInlineCaller?, List<IThreadPoolWorkItem>?, int) outer = (DoorThread.Caller, _answering, _next);
+        (DoorThread.Caller, _answering, _next) = (null, completed, 0);
+        try
+        {
+            while (_next < completed.Count) { completed[_next++].Execute(); }
+        }
+        finally
+        {
+            (DoorThread.Caller, _answering, _next) = outer;
+            completed.Clear();
+        }
+    }
+
+    private sealed class Group : IThreadPoolWorkItem
+    {
+        public List<IThreadPoolWorkItem> Completed { get; } = [];
+
+        public void Execute()
+        {
+            Answer(Completed);
+            SpareGroups.Give(this);
+        }
+    }
+}
