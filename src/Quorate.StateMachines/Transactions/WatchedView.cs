@@ -8,7 +8,7 @@ namespace Quorate.StateMachines.Transactions;
 /// </summary>
 /// <param name="view">The shard. The caller owns it.</param>
 /// <param name="maxBytes">How much may be read.</param>
-internal sealed class WatchedView(IReadView view, long maxBytes) : IStoreWriter
+public sealed class WatchedView(IReadView view, long maxBytes) : IStoreWriter
 {
     private const int RowBytes = 64;
 
@@ -22,12 +22,16 @@ internal sealed class WatchedView(IReadView view, long maxBytes) : IStoreWriter
 
     private bool IsWatching => After is { } entry && entry != view.AppliedIndex && !HasChanged;
 
+    /// <inheritdoc/>
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Delete(key);
 
+    /// <inheritdoc/>
     public void DeleteRange(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => Delete(lower);
 
+    /// <inheritdoc/>
     public void Delete(ReadOnlySpan<byte> key) => throw new ReadStoppedException(ReadEnd.NeedsLog);
 
+    /// <inheritdoc/>
     public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         bool isThere = view.TryGet(key, out value);
@@ -35,6 +39,7 @@ internal sealed class WatchedView(IReadView view, long maxBytes) : IStoreWriter
         return isThere;
     }
 
+    /// <inheritdoc/>
     public bool TryGetHead(ReadOnlySpan<byte> key, out ValueHead head)
     {
         bool isThere = view.TryGetHead(key, out head);
@@ -42,6 +47,7 @@ internal sealed class WatchedView(IReadView view, long maxBytes) : IStoreWriter
         return isThere;
     }
 
+    /// <inheritdoc/>
     public bool TryGetFirst(
         ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
@@ -51,6 +57,7 @@ internal sealed class WatchedView(IReadView view, long maxBytes) : IStoreWriter
         return isThere;
     }
 
+    /// <inheritdoc/>
     public bool TryGetFirstHead(
         ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ValueHead head)
     {
@@ -60,6 +67,7 @@ internal sealed class WatchedView(IReadView view, long maxBytes) : IStoreWriter
         return isThere;
     }
 
+    /// <inheritdoc/>
     public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         Watch(lower, upper);
@@ -126,7 +134,8 @@ internal sealed class WatchedView(IReadView view, long maxBytes) : IStoreWriter
 
 /// <summary>Stops a part that runs outside the log. Its machine must not be used again.</summary>
 /// <param name="end">Why it stops.</param>
-internal sealed class ReadStoppedException(ReadEnd end) : Exception
+public sealed class ReadStoppedException(ReadEnd end) : Exception
 {
+    /// <summary>Why it stops.</summary>
     public ReadEnd End => end;
 }

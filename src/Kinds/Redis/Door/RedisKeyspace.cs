@@ -53,7 +53,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         Time = node.Time;
         (Counters, Pause) = (new(Time), new(Time));
         Driver = new TransactionDriver(node, Scheduler);
-        CrossSlotQueue = new CrossSlotQueue(this);
+        (CrossSlotQueue, CommitGroups, PlainReads) = (new(this), new(this), new(this));
         (Forwarder, BusyKeys, RecentCommits) = (new(this), new(Scheduler), new(Scheduler));
         Blocked = new BlockedClients(Scheduler);
         ConsumerPolls = new ConsumerPolls(Scheduler);
@@ -85,6 +85,12 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
     /// <summary>Runs the commands across slots.</summary>
     public CrossSlotQueue CrossSlotQueue { get; }
+
+    /// <summary>Lets those without common keys share their commits.</summary>
+    public CommitGroups CommitGroups { get; }
+
+    /// <summary>Answers the reads across slots that need no draft.</summary>
+    public PlainReads PlainReads { get; }
 
     /// <summary>Remembers which scripts leave their slot.</summary>
     public ScriptRoutes Scripts { get; } = new();

@@ -93,6 +93,13 @@ public sealed class Arguments
         _bytes = copy.ToArray();
     }
 
+    /// <summary>Takes the name of another command and one of its arguments, without a copy.</summary>
+    public void SetPair(Arguments command, int index)
+    {
+        (_bytes, _parts[0], Count) = (command._bytes, command._parts[0], 1);
+        Add(command._parts[index].Start, command._parts[index].Length);
+    }
+
     /// <summary>Writes them as a part of a command for the log.</summary>
     public void Write(ByteWriter to)
     {

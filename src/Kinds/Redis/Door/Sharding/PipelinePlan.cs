@@ -11,8 +11,10 @@ namespace Quorate.Redis.Door;
 /// <param name="maxDrafted">The most units in one draft; 0 if there are to be no drafts.</param>
 internal sealed class PipelinePlan(List<PipelineUnit> units, int maxDrafted)
 {
+    /// <summary>What a draft counts for a SET, beside its words.</summary>
+    public const int CommandOverhead = 450;
+
     private const int DraftRounds = 2; // Prepare and Decide, or two rounds of views.
-    private const int CommandOverhead = 450; // What a draft counts for a SET, beside its words.
 
     private readonly int _maxDrafted = maxDrafted;
     private Dictionary<ShardId, string>? _refusals;

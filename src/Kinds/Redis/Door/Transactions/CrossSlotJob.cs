@@ -22,6 +22,7 @@ internal sealed class CrossSlotJob
             HasScripts |= spec.HasAny(CommandTraits.Scripting);
             UsesAllShards |= spec.Keys.IsEmpty && spec.Spread is not (SpreadForm.Whole or SpreadForm.First);
             MayWrite |= RedisSession.MayWrite(spec, words, view: null);
+            IsSimple &= IsSimpleCommand(spec);
             IsBrief &= draft.User.IsFast(spec) && (count += words.Count) <= BatchRunner.MaxBrief;
         }
 
@@ -62,11 +63,18 @@ internal sealed class CrossSlotJob
     /// <summary>True if its commands take so little time that any thread may run them.</summary>
     public bool IsBrief { get; } = true;
 
+    /// <summary>True if its commands use only the keys that they name, and their words bound their work.</summary>
+    public bool IsSimple { get; } = true;
+
     /// <summary>True if it can share a transaction with other jobs. A broken WATCH would abort them all.</summary>
     public bool MayShare => Allowance <= FreeBytes && Draft.Watched is null or [] && !BulkWrite.Takes(Draft);
 
     /// <summary>Completes when the shards have applied its transaction and released its locks.</summary>
     public Task Settled { get; set; } = Task.CompletedTask;
+
+    private static bool IsSimpleCommand(CommandSpec spec) =>
+        spec.Name is "set" or "setex" or "psetex" or "mset" or "msetnx" or "del" or "multi" or "exec"
+        || ((spec.Flags & CommandFlags.Fast) != 0 && !spec.Keys.IsEmpty && !spec.HasAny(CommandTraits.Publishes));
 
     // A script without keys competes with its own other calls.
     private static ulong[] KeysOf(DraftJob job)

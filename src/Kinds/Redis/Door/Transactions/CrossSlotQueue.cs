@@ -134,7 +134,7 @@ internal sealed class CrossSlotQueue(RedisKeyspace keyspace)
         CrossSlotJob[] jobs = [.. waiters.SelectMany(static waiter => waiter.Jobs)];
         CommitResult? result = await keyspace.Forwarder.TryRunAsync(jobs).ConfigureAwait(false);
         turn.IsForwarded = result is not null;
-        result ??= await new CrossSlotRun(keyspace, jobs).RunAsync().ConfigureAwait(false);
+        result ??= await keyspace.CommitGroups.RunAsync(jobs).ConfigureAwait(false);
         lock (_gate) { turn.IsAnswered = true; }
         if (result.Status == TransactionStatus.Done || result.IsAtLimit) { NoteProgress(turn); }
         Task settling = jobs[0].Settled;

@@ -44,6 +44,12 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
     private DraftStatus _status;
     private (Keyspace? Map, long Since) _outdated;
 
+    /// <summary>
+    /// Null unless the jobs are one of the <see cref="CommitGroups"/>. They then make only one attempt, which this shard
+    /// coordinates.
+    /// </summary>
+    public ShardId? GroupCoordinator { get; init; }
+
     private ReservingTransaction Transaction => _transaction ??= keyspace.Driver.BeginReserving();
 
     private IEnumerable<GuestTurn> Guests => jobs.Select(static job => job.Guest).OfType<GuestTurn>().Distinct();
@@ -68,7 +74,7 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
                 CommitResult result = await AttemptAsync(sharded).ConfigureAwait(false);
                 if (result.Status == TransactionStatus.Done) { _copies.ForgetUsed(); }
                 if (result.Status is TransactionStatus.Done or TransactionStatus.Unknown || result.IsWatchBroken
-                    || result.Error.Length > 0)
+                    || result.Error.Length > 0 || GroupCoordinator is not null)
                 {
                     return result;
                 }
@@ -112,14 +118,14 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
         outcome == RequestOutcome.TooBusy ? new(TransactionStatus.Unavailable) : CommitResult.Unread(outcome);
 
     // The coordinator takes no locks, so the shard with the most effects is the one that others wait for least.
-    private static ImmutableArray<PlannedPart> Plan(List<DraftPart> parts)
+    private static ImmutableArray<PlannedPart> Plan(List<DraftPart> parts, ShardId? coordinator = null)
     {
-        ShardId busiest = parts.MaxBy(static part => part.Effects).Shard;
+        ShardId chosen = coordinator ?? parts.MaxBy(static part => part.Effects).Shard;
         return
         [
             .. parts.Select(part => new PlannedPart(part.Shard, part.Payload)
             {
-                Rank = part.Shard == busiest ? PartRank.Preferred : PartRank.Ordinary,
+                Rank = part.Shard == chosen ? PartRank.Preferred : PartRank.Ordinary,
             }),
         ];
     }
@@ -235,7 +241,8 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
 
         HashSet<ShardId> dependent =
             [.. parts.Where(static part => part.NeedsReservation).Select(static part => part.Shard)];
-        (AttemptId id, ImmutableArray<PlannedPart> plan) = (keyspace.Driver.NextAttempt(), Plan(parts));
+        AttemptId id = keyspace.Driver.NextAttempt();
+        ImmutableArray<PlannedPart> plan = Plan(parts, draft.Publishes ? null : GroupCoordinator);
         ShardId coordinator = TransactionAttempt.CoordinatorOf(plan).Shard;
         Task<bool>[] notices = [.. Guests.Select(guest => guest.TryAnnounceAsync(id, coordinator))];
         bool mayCommit = true;

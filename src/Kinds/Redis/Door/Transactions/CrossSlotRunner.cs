@@ -105,7 +105,8 @@ internal sealed class CrossSlotRunner(RedisSession session)
                 IsAbandoned = () => draft.MayHaveTakenJob && session.GivesUpPop,
                 Sent = MayForward && draft.ScriptCalls is null ? commands : null,
             };
-            CommitResult result = await _keyspace.CrossSlotQueue.RunAsync(job).ConfigureAwait(false);
+            CommitResult result = await _keyspace.PlainReads.TryRunAsync(job).ConfigureAwait(false)
+                ?? await _keyspace.CrossSlotQueue.RunAsync(job).ConfigureAwait(false);
             _settled = job.Settled;
             if (result.Status == TransactionStatus.Done) { Report(draft); }
             else { draft.Clear(); }

@@ -26,6 +26,12 @@ public sealed record RedisBudgets
     /// <summary>The commands of several clients that share one draft.</summary>
     public int SharedCommands { get; init; } = 256;
 
+    /// <summary>The commits across slots that a member runs before further ones wait to form a group.</summary>
+    public int ParallelCommits { get; init; } = 2;
+
+    /// <summary>The longest time that they wait.</summary>
+    public int GroupWaitMilliseconds { get; init; } = 10;
+
     /// <summary>The bytes of rows that a draft fetches from another member at once.</summary>
     public int FetchedBytes { get; init; } = RowFetch.MaxAnswerBytes;
 

@@ -200,7 +200,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     }
 
     /// <summary>Goes on over another view.</summary>
-    public void Reopen(IReadView view, StateHead headThen)
+    public void Reopen(IStoreReader view, StateHead headThen)
     {
         (store, head, NeedsLog) = (view, headThen, false);
         (Found, Missed, UsedSlots) = (0, 0, 0);
@@ -218,7 +218,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
             MaxCopiedBytes = Budgets.UndoCopiedBytes,
         };
         (_headBefore, _wasHeadChanged, _listener, _madeBefore) =
-            (head.Clone(), IsHeadChanged, Listener, Journal?.Made ?? 0);
+            (Draft is null ? head.Clone() : head, IsHeadChanged, Listener, Journal?.Made ?? 0);
         _limitBefore = Limit is { } limit ? (limit, limit.Bytes, limit.Policy, limit.Used) : default;
         Listener = Listener is null || Draft is not null ? Listener : new HeldChanges(Listener);
     }
