@@ -20,6 +20,12 @@ public sealed class LockSet
     /// <summary>True if the driver may renew the locks for as long as a slow command runs.</summary>
     public bool MayBeRenewed { get; set; }
 
+    /// <summary>
+    /// True if the locks may be stored as hashes, which block every range of names. It needs
+    /// <see cref="FeatureLevel.SixthRelease"/>, and rules out reservations, notes and the lock on the whole shard.
+    /// </summary>
+    public bool MayBePacked { get; set; }
+
     /// <summary>The names, each with true if the lock is exclusive.</summary>
     internal IReadOnlyDictionary<byte[], bool> All => _locks;
 
@@ -51,8 +57,22 @@ public static class LockTable
     public static ReadOnlySpan<byte> WholeShard => [];
 
     /// <summary>True if a lock forbids a read or a write of a name.</summary>
-    public static bool Blocks(IStoreReader store, ReadOnlySpan<byte> name, bool isWrite) =>
-        store.TryGet(TransactionRows.Lock(name), out ReadOnlySpan<byte> row) && (isWrite || row[0] != 0);
+    public static bool Blocks(IStoreReader store, ReadOnlySpan<byte> name, bool isWrite)
+    {
+        if (store.TryGet(TransactionRows.Lock(name), out ReadOnlySpan<byte> row) && (isWrite || row[0] != 0))
+        {
+            return true;
+        }
+
+        if (name.IsEmpty) { return false; }
+        ulong? hash = null;
+        for (var packed = new PackedLocks(store); packed.MoveNext();)
+        {
+            if (packed.Blocks(hash ??= PackedLocks.HashOf(name), isWrite)) { return true; }
+        }
+
+        return false;
+    }
 
     /// <summary>True if a lock forbids a read or a write of the names in [lower, upper).</summary>
     /// <param name="store">The shard's state.</param>
@@ -68,6 +88,11 @@ public static class LockTable
         Func<ReadOnlySpan<byte>, bool> matches)
     {
         if (!upper.IsEmpty && lower.SequenceCompareTo(upper) >= 0) { return false; }
+        for (var packed = new PackedLocks(store); packed.MoveNext();)
+        {
+            if (packed.BlocksAny(isWrite)) { return true; }
+        }
+
         using ICursor locks = store.OpenCursor(
             TransactionRows.Lock(lower), upper.IsEmpty ? TransactionRows.AfterLocks : TransactionRows.Lock(upper));
         int prefixBytes = TransactionRows.Lock([]).Length;
@@ -121,17 +146,32 @@ public static class LockTable
             else if (store.TryGet(TransactionRows.Lock(name), out row)) { Meet(name, row, isExclusive); }
         }
 
+        var all = new PackedLocks(store);
+        foreach ((byte[] name, bool isExclusive) in wanted.All)
+        {
+            ulong? hash = null;
+            for (PackedLocks packed = all; packed.MoveNext();)
+            {
+                bool blocks = name.Length == 0
+                    ? packed.BlocksAny(isExclusive)
+                    : packed.Blocks(hash ??= PackedLocks.HashOf(name), isExclusive);
+                if (blocks) { MeetHolder(name, packed.Holder); }
+            }
+        }
+
         return (status, met);
 
         void Meet(byte[] name, ReadOnlySpan<byte> held, bool isExclusive)
         {
             if (status == TransactionStatus.Conflict || (!isExclusive && held[0] == 0)) { return; }
-            foreach (Holder holder in HoldersIn(held).Where(holder => holder.Attempt != own))
-            {
-                met = name;
-                status = holder.Age <= age ? TransactionStatus.Conflict : TransactionStatus.Wait;
-                if (status == TransactionStatus.Conflict) { return; }
-            }
+            foreach (LockHolder holder in HoldersIn(held)) { MeetHolder(name, holder); }
+        }
+
+        void MeetHolder(byte[] name, LockHolder holder)
+        {
+            if (status == TransactionStatus.Conflict || holder.Attempt == own) { return; }
+            met = name;
+            status = holder.Age <= age ? TransactionStatus.Conflict : TransactionStatus.Wait;
         }
     }
 
@@ -139,50 +179,50 @@ public static class LockTable
     internal static bool Overlaps(IStoreReader store, LockSet wanted) => Blocks(store, WholeShard, isWrite: true)
         || wanted.All.Keys.Any(name => name.Length == 0 || Blocks(store, name, isWrite: true));
 
-    internal static void Take(IStoreWriter store, LockSet wanted, AttemptId attempt, ulong age)
+    /// <summary>Takes locks. Returns the names that have got rows of their own, which are all or none.</summary>
+    internal static ImmutableArray<byte[]> Take(IStoreWriter store, LockSet wanted, AttemptId attempt, ulong age)
     {
+        if (PackedLocks.TryTake(store, wanted, new(attempt, age))) { return []; }
         foreach ((byte[] name, bool isExclusive) in wanted.All)
         {
             byte[] key = TransactionRows.Lock(name);
-            ImmutableArray<Holder> others = store.TryGet(key, out ReadOnlySpan<byte> row) ? HoldersIn(row) : [];
+            ImmutableArray<LockHolder> others = store.TryGet(key, out ReadOnlySpan<byte> row) ? HoldersIn(row) : [];
             Write(store, key, isExclusive && !wanted.IsReservation, others.Add(new(attempt, age)), wanted.NoteOf(name));
         }
+
+        return [.. wanted.All.Keys];
     }
 
-    internal static void Release(IStoreWriter store, ImmutableArray<byte[]> names, AttemptId attempt)
+    internal static void Release(IStoreWriter store, StoredPart part)
     {
-        foreach (byte[] name in names)
+        AttemptId attempt = part.Header.Attempt;
+        if (part.Locks.Length < part.Header.Locks) { PackedLocks.Release(store, attempt); }
+        foreach (byte[] name in part.Locks)
         {
             byte[] key = TransactionRows.Lock(name);
             if (!store.TryGet(key, out ReadOnlySpan<byte> row)) { continue; }
-            ImmutableArray<Holder> others = HoldersIn(row).RemoveAll(holder => holder.Attempt == attempt);
+            ImmutableArray<LockHolder> others = HoldersIn(row).RemoveAll(holder => holder.Attempt == attempt);
             if (others.IsEmpty) { store.Delete(key); }
             else { Write(store, key, isExclusive: row[0] != 0, others, note: []); }
         }
     }
 
-    private static ImmutableArray<Holder> HoldersIn(ReadOnlySpan<byte> row)
+    private static ImmutableArray<LockHolder> HoldersIn(ReadOnlySpan<byte> row)
     {
         var reader = new ByteReader(row[1..]);
         return ReadHolders(ref reader);
     }
 
-    private static ImmutableArray<Holder> ReadHolders(ref ByteReader reader) =>
-        TransactionCodec.List(ref reader, static (ref from) => new Holder(AttemptId.Read(ref from), from.U64()));
+    private static ImmutableArray<LockHolder> ReadHolders(ref ByteReader reader) =>
+        TransactionCodec.List(ref reader, LockHolder.Read);
 
     private static void Write(
-        IStoreWriter store, byte[] key, bool isExclusive, ImmutableArray<Holder> holders, ReadOnlySpan<byte> note)
+        IStoreWriter store, byte[] key, bool isExclusive, ImmutableArray<LockHolder> holders, ReadOnlySpan<byte> note)
     {
         var row = new ByteWriter(32);
         row.Bool(isExclusive);
-        TransactionCodec.List(row, holders, static (holder, to) =>
-        {
-            holder.Attempt.Write(to);
-            to.U64(holder.Age);
-        });
+        TransactionCodec.List(row, holders, static (holder, to) => holder.Write(to));
         row.Raw(note);
         store.Put(key, row.Written);
     }
-
-    private readonly record struct Holder(AttemptId Attempt, ulong Age);
 }

@@ -221,7 +221,7 @@ public sealed class TransactionBook : IShardTransactions
             return TooLarge($"The transaction locks more than {TransactionLimits.MaxLocks} keys of one shard.");
         }
 
-        if (_locks + count - (reserved?.Locks.Length ?? 0) > TransactionLimits.MaxLocks
+        if (_locks + count - (reserved?.Header.Locks ?? 0) > TransactionLimits.MaxLocks
             || _preparedAt.Count >= TransactionLimits.MaxLocks)
         {
             return Conflict;
@@ -233,9 +233,10 @@ public sealed class TransactionBook : IShardTransactions
         status = Run(command, prepare.Part, trial, parts, store, results);
         if (status != TransactionStatus.Done) { return Reply(status, results.WrittenMemory); }
         if (RefusalOfSize(results.Length, prepare.ResultLimit) is { } refusal) { return refusal; }
+        if (reserved is not null) { Release(reserved, store); }
         var part = new StoredPart(
             new(prepare.Attempt, prepare.Coordinator, command.Index, command.Clock, count), command.StampedAt,
-            [.. locks.All.Keys], prepare.Part, results.WrittenMemory);
+            LockTable.Take(store, locks, prepare.Attempt, prepare.Age), prepare.Part, results.WrittenMemory);
         if (reserved?.Part.Span.SequenceEqual(prepare.Part.Span) == true && command.Level >= FeatureLevel.FifthRelease)
         {
             part = part with { HeldSince = reserved.HeldSince ?? reserved.Header.PreparedIn };
@@ -243,8 +244,6 @@ public sealed class TransactionBook : IShardTransactions
         }
 
         part.Write(store);
-        if (reserved is not null) { Release(reserved, store); }
-        LockTable.Take(store, locks, prepare.Attempt, prepare.Age);
         _preparedAt.Add(prepare.Attempt, command.Clock);
         _locks += count;
         return Vote(part);
@@ -375,8 +374,8 @@ public sealed class TransactionBook : IShardTransactions
         _preparedAt.Remove(part.Header.Attempt);
         _renewed.Remove(part.Header.Attempt);
         store.Delete(TransactionRows.Part(part.Header.Attempt));
-        LockTable.Release(store, part.Locks, part.Header.Attempt);
-        _locks -= part.Locks.Length;
+        LockTable.Release(store, part);
+        _locks -= part.Header.Locks;
     }
 
     private TransactionReply ApplySettle(

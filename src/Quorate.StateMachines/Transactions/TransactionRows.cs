@@ -23,6 +23,8 @@ internal static class TransactionRows
 
     public static ReadOnlySpan<byte> Claims => [First, Second, (byte)'j'];
 
+    public static ReadOnlySpan<byte> PackedLocks => [First, Second, (byte)'k'];
+
     public static ReadOnlySpan<byte> Cursors => [First, Second, (byte)'r'];
 
     public static ReadOnlySpan<byte> AfterLocks => [First, Second, (byte)'m'];
@@ -96,7 +98,7 @@ public readonly record struct PreparedPart(
         new(attempt, new(reader.VarUInt()), new(reader.VarUInt()), reader.VarInt(), reader.Count(int.MaxValue));
 }
 
-/// <summary>The row of a prepared part.</summary>
+/// <summary>The row of a prepared part. It does not list the names of <see cref="PackedLocks"/>.</summary>
 internal sealed record StoredPart(
     PreparedPart Header, HybridTime StampedAt, ImmutableArray<byte[]> Locks, ReadOnlyMemory<byte> Part,
     ReadOnlyMemory<byte> Results)

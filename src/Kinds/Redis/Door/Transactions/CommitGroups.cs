@@ -5,7 +5,7 @@ using Quorate.StateMachines.Transactions;
 namespace Quorate.Redis.Door;
 
 /// <summary>
-/// Group commit for jobs without common keys. Those that arrive while other commits are running wait briefly, and then
+/// Group commit for pipelines without common keys. Those that arrive while other commits are running wait briefly, and then
 /// share one draft and one commit. Thread-safe.
 /// </summary>
 /// <remarks>
@@ -21,7 +21,7 @@ internal sealed class CommitGroups(RedisKeyspace keyspace)
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(10);
 
     private readonly Lock _gate = new();
-    private readonly HashSet<Waiter[]> _running = [];
+    private readonly HashSet<Group> _running = [];
     private readonly List<Waiter> _waiting = [];
     private long _waitingBytes;
     private ITimer? _timer;
@@ -41,35 +41,38 @@ internal sealed class CommitGroups(RedisKeyspace keyspace)
     // Returns null for a job that would be likely to delay or abort a group.
     private Waiter? WaiterOf(CrossSlotJob job)
     {
-        if (job is not { IsSimple: true, MayShare: true, Guest: null } || keyspace.Sharded is not { } sharded
-            || Array.Exists(job.Keys, keyspace.BusyKeys.Has))
+        if (job is not { IsSimple: true, MayShare: true, Guest: null, Draft: { Watched: null, Commands.Count: > 1 } }
+            || keyspace.Sharded is not { } sharded || Array.Exists(job.Keys, keyspace.BusyKeys.Has))
         {
             return null;
         }
 
-        (long bytes, int firstSlot) = (0, KeySlot.Count);
+        (long bytes, var shards) = (0, new List<ShardId>());
         foreach (Arguments words in job.Draft.Commands)
         {
-            bytes += words.Length;
-            foreach ((int place, _) in CommandKeys.Of(CommandTable.Resolve(words)!, words))
+            List<(int Place, KeyPlaces Keys)> keys = CommandKeys.Of(CommandTable.Resolve(words)!, words);
+            bytes += words.Length + ((long)keys.Count * PipelinePlan.CommandOverhead);
+            if (bytes > MaxJobBytes) { return null; }
+            foreach ((int place, _) in keys)
             {
-                (bytes, firstSlot) = (bytes + PipelinePlan.CommandOverhead, Math.Min(firstSlot, KeySlot.Of(words[place])));
+                ShardId shard = sharded.ShardOf(KeySlot.Of(words[place]));
+                if (!shards.Contains(shard)) { shards.Add(shard); }
             }
         }
 
-        return bytes <= MaxJobBytes && firstSlot < KeySlot.Count ? new(job, sharded.ShardOf(firstSlot), bytes) : null;
+        return shards.Count > 0 ? new(job, shards, bytes) : null;
     }
 
     // Returns null if the job's group has had no effect.
     private Task<CommitResult?> JoinAsync(Waiter waiter)
     {
-        Waiter[][] groups;
+        List<Group> groups;
         lock (_gate)
         {
             _waiting.Add(waiter);
             _waitingBytes += waiter.Bytes;
             groups = TakeGroups();
-            if (groups.Length == 0)
+            if (groups.Count == 0)
             {
                 TimeSpan wait = TimeSpan.FromMilliseconds(keyspace.Budgets.GroupWaitMilliseconds);
                 _timer ??= keyspace.Scheduler.CreateTimer(_ => EndWait(), null, wait, Timeout.InfiniteTimeSpan);
@@ -83,7 +86,7 @@ internal sealed class CommitGroups(RedisKeyspace keyspace)
     // The commits that are still running may be stuck at a lock, so no later job waits for them either.
     private void EndWait()
     {
-        Waiter[][] groups;
+        List<Group> groups;
         lock (_gate)
         {
             _running.Clear();
@@ -94,49 +97,54 @@ internal sealed class CommitGroups(RedisKeyspace keyspace)
     }
 
     // Returns the groups that begin now. Under the lock.
-    private Waiter[][] TakeGroups(bool isOverdue = false)
+    private List<Group> TakeGroups(bool isOverdue = false)
     {
         bool isPaused = Now < _pausedUntil;
         bool waits = !isOverdue && !isPaused && _waitingBytes < CrossSlotJob.FreeBytes
             && _running.Count >= keyspace.Budgets.ParallelCommits;
-        if (waits || _waiting.Count == 0) { return []; }
-        Waiter[][] groups = isPaused
-            ? [.. _waiting.Chunk(1)]
-            : [.. _waiting.GroupBy(static waiter => waiter.FirstShard).Select(static group => group.ToArray())];
+        List<Group> groups = [];
+        if (waits) { return groups; }
+        while (_waiting is [var first, ..])
+        {
+            ShardId common = first.Shards.MaxBy(shard => _waiting.Count(waiter => waiter.Shards.Contains(shard)));
+            Predicate<Waiter> joins = waiter => isPaused ? waiter == first : waiter.Shards.Contains(common);
+            groups.Add(new(_waiting.FindAll(joins), common));
+            _waiting.RemoveAll(joins);
+        }
+
         _running.UnionWith(groups);
-        _waiting.Clear();
         _timer?.Dispose();
         (_waitingBytes, _timer) = (0, null);
         return groups;
     }
 
-    private void Start(Waiter[][] groups)
+    private void Start(List<Group> groups)
     {
-        foreach (Waiter[] group in groups) { _ = RunGroupAsync(group); }
+        foreach (Group group in groups) { _ = RunGroupAsync(group); }
     }
 
-    private async Task RunGroupAsync(Waiter[] group)
+    private async Task RunGroupAsync(Group group)
     {
         try
         {
             TimeSpan began = Now;
-            CrossSlotJob[] jobs = Array.ConvertAll(group, static waiter => waiter.Job);
-            var run = new CrossSlotRun(keyspace, jobs) { GroupCoordinator = group is [_] ? null : group[0].FirstShard };
+            CrossSlotJob[] jobs = [.. group.Waiters.Select(static waiter => waiter.Job)];
+            var run = new CrossSlotRun(keyspace, jobs) { GroupCoordinator = jobs is [_] ? null : group.Coordinator };
             CommitResult result = await run.RunAsync().ConfigureAwait(false);
             End(group, wasted: result.Status == TransactionStatus.Done ? null : Now - began);
-            await AnswerAsync(group, result).ConfigureAwait(false);
+            await AnswerAsync(group.Waiters, result).ConfigureAwait(false);
         }
         catch (Exception failure)
         {
-            foreach (Waiter waiter in group) { waiter.Result.TrySetException(failure); }
+            foreach (Waiter waiter in group.Waiters) { waiter.Result.TrySetException(failure); }
         }
     }
 
     // After a failure, jobs run alone for a while. That bounds the share of time that conflicts waste, and keeps the
     // jobs of an unavailable shard from delaying others again and again.
-    private void End(Waiter[] group, TimeSpan? wasted)
+    private void End(Group group, TimeSpan? wasted)
     {
-        Waiter[][] groups;
+        List<Group> groups;
         lock (_gate)
         {
             TimeSpan? until = Now + (wasted * PauseFactor > MaxPause ? MaxPause : wasted * PauseFactor);
@@ -146,10 +154,10 @@ internal sealed class CommitGroups(RedisKeyspace keyspace)
         }
 
         // Not at once: the answers come first, and groups that end without a wait would nest without a bound.
-        if (groups.Length > 0) { keyspace.Scheduler.Begin(() => Start(groups)); }
+        if (groups.Count > 0) { keyspace.Scheduler.Begin(() => Start(groups)); }
     }
 
-    private static async Task AnswerAsync(Waiter[] group, CommitResult result)
+    private static async Task AnswerAsync(List<Waiter> group, CommitResult result)
     {
         if (group is [var only])
         {
@@ -173,8 +181,16 @@ internal sealed class CommitGroups(RedisKeyspace keyspace)
         foreach (Waiter waiter in isFinal ? [] : group) { waiter.Result.SetResult(null); }
     }
 
-    private sealed record Waiter(CrossSlotJob Job, ShardId FirstShard, long Bytes)
+    private sealed record Group(List<Waiter> Waiters, ShardId Coordinator);
+
+    private sealed class Waiter(CrossSlotJob job, List<ShardId> shards, long bytes)
     {
+        public CrossSlotJob Job => job;
+
+        public List<ShardId> Shards => shards;
+
+        public long Bytes => bytes;
+
         public TaskCompletionSource<CommitResult?> Result { get; } = new();
     }
 }

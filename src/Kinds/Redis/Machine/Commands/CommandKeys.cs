@@ -13,18 +13,17 @@ public static class CommandKeys
     /// <returns>The places of the words that are keys, in the order of the table.</returns>
     public static List<(int Place, KeyPlaces Keys)> Of(CommandSpec spec, Arguments words)
     {
+        if (spec.Keys is [{ Keyword: null, IsCounted: false, Last: 0, Limit: <= 1, Access.Length: > 0 } only])
+        {
+            return only.Begin < words.Count ? [(only.Begin, UseOf(spec, words, only))] : [];
+        }
+
         var found = new List<(int, KeyPlaces)>();
         var places = new List<int>();
         foreach (KeyPlaces keys in spec.Keys)
         {
             if (keys.Access.Length == 0) { continue; }
-            KeyPlaces used = spec.Name switch
-            {
-                "set" when !Has(words, 3, "GET"u8) => Set,
-                "bitfield" when !Has(words, 2, "SET"u8) && !Has(words, 2, "INCRBY"u8) => GetBits,
-                "sort" when keys.IsUnknown && keys.IsWritten => Sorted,
-                _ => keys,
-            };
+            KeyPlaces used = UseOf(spec, words, keys);
             places.Clear();
             if (spec.Name is "xread" or "xreadgroup") { used.Find(words, FindStreams(words), places); }
             else if (used is { Keyword: not null, Last: 0 }) { FindBehindEach(words, used, places); }
@@ -34,6 +33,14 @@ public static class CommandKeys
 
         return found;
     }
+
+    private static KeyPlaces UseOf(CommandSpec spec, Arguments words, KeyPlaces keys) => spec.Name switch
+    {
+        "set" when !Has(words, 3, "GET"u8) => Set,
+        "bitfield" when !Has(words, 2, "SET"u8) && !Has(words, 2, "INCRBY"u8) => GetBits,
+        "sort" when keys.IsUnknown && keys.IsWritten => Sorted,
+        _ => keys,
+    };
 
     // A group or a consumer may have the name of an option.
     private static int FindStreams(Arguments words)

@@ -56,7 +56,7 @@ public sealed class Draft : IChangeListener
         options = options.Copies?.BeginDraft(options) ?? options;
         (_sources, _options, _bytes) = (sources, options, sources.Bytes);
         sources.BeginRun(this);
-        var store = new DraftStore(this);
+        var store = new DraftStore(this, options.Seed);
         Lookahead = new(sources, store);
         _data = new Dataset(store, StateHead.ForDraft(options.Seed, sources.Keyspace.Groups[^1].Slots.Last))
         {

@@ -6,7 +6,8 @@ namespace Quorate.Redis.Machine;
 /// The store of a <see cref="Draft"/>. It reads the rows of the shards, and keeps its own writes in memory above them.
 /// </summary>
 /// <param name="draft">Has the shards, and records the writes as effects.</param>
-internal sealed class DraftStore(Draft draft) : IStoreWriter
+/// <param name="seed">The draft's seed.</param>
+internal sealed class DraftStore(Draft draft, ulong seed) : IStoreWriter
 {
     private const int RowOverhead = 200;
 
@@ -79,7 +80,7 @@ internal sealed class DraftStore(Draft draft) : IStoreWriter
 
     private void Write(byte[] key, byte[]? value)
     {
-        Row? before = (_written ??= new()).Find(key);
+        Row? before = (_written ??= new(seed)).Find(key);
         if (before is not null) { Remove(before); }
         _written.Add(new(key, value, draft.RecordRow(key, value, before)));
     }

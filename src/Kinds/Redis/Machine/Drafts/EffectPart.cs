@@ -192,6 +192,7 @@ internal sealed class EffectPart(int lastSlot)
             return;
         }
 
+        locks.MayBePacked = !locks.MayBeRenewed && level >= FeatureLevel.SixthRelease;
         foreach (PartKey key in Keys) { locks.Add(KeyLocks.Of(key.Name.Span), key.IsWritten); }
         foreach (PartStep.Watched watched in Watched) { locks.Add(KeyLocks.Of(watched.Key.Span), isExclusive: false); }
     }

@@ -62,7 +62,12 @@ public sealed class PlainRead
 
         _job.Clear();
         int begin = _job.Reply.Bytes.Length;
-        var data = new Dataset(Shards[0].View!, Shards[0].Head) { Database = _job.Database, Budgets = _job.Budgets };
+        var data = new Dataset(Shards[0].View!, Shards[0].Head)
+        {
+            Database = _job.Database,
+            Budgets = _job.Budgets,
+            IgnoresLocks = true,
+        };
         var runner = new CommandRunner(data, seed)
         {
             MostReplyBytes = begin + (long)maxReplyBytes,
@@ -119,6 +124,9 @@ public sealed class PlainRead
     private bool TryRunInShard(CommandRunner runner, CommandSpec spec, Arguments words, long unixTime)
     {
         (ReadShard shard, Dataset data) = (ShardOf(CommandSlot.Of(spec, words)), runner.Data);
+
+        // A prepared transaction may have committed. Locks that have come and gone since the mark do not matter.
+        if (shard.Head.HasLocks && KeyLocks.Blocks(shard.View!, spec, words)) { return false; }
         int begin = _job.Reply.Bytes.Length;
         data.Reopen(shard.Rows, shard.Head);
         data.SetTime(shard.Clock, unixTime);
@@ -126,8 +134,7 @@ public sealed class PlainRead
         runner.Run(words, spec, _job.Reply);
         shard.UsedSlots |= data.UsedSlots;
         _job.Looks = (_job.Looks.Found + data.Found, _job.Looks.Missed + data.Missed);
-        return !runner.IsLocked && !data.NeedsLog && !shard.Rows.HasChanged
-            && _job.Reply.Bytes.Written[begin] != (byte)'-';
+        return !data.NeedsLog && !shard.Rows.HasChanged && _job.Reply.Bytes.Written[begin] != (byte)'-';
     }
 
     private ReadShard ShardOf(int slot)

@@ -1,38 +1,64 @@
 using System.Collections.Immutable;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.Redis.Machine;
 
-/// <summary>Rows in memory, in the order of their keys.</summary>
-internal sealed class RowSet
+/// <summary>Rows in memory. Most drafts only look rows up, so it sorts them only once a cursor needs that.</summary>
+/// <param name="seed">Keeps clients from choosing rows with equal hashes.</param>
+internal sealed class RowSet(ulong seed)
 {
     private static readonly Comparer<Row> ByKey =
         Comparer<Row>.Create(static (one, other) => one.Key.AsSpan().SequenceCompareTo(other.Key));
 
-    private readonly ImmutableSortedSet<Row>.Builder _rows = ImmutableSortedSet.CreateBuilder(ByKey);
+    private readonly Dictionary<byte[], Row>.AlternateLookup<ReadOnlySpan<byte>> _rows =
+        new Dictionary<byte[], Row>(new KeyComparer(seed)).GetAlternateLookup<ReadOnlySpan<byte>>();
 
-    /// <summary>True if it has no row.</summary>
-    public bool IsEmpty => _rows.Count == 0;
+    private ImmutableSortedSet<Row>.Builder? _sorted;
+
+    private ImmutableSortedSet<Row>.Builder Sorted =>
+        _sorted ??= _rows.Dictionary.Values.ToImmutableSortedSet(ByKey).ToBuilder();
 
     /// <summary>Returns the row with a key, or null.</summary>
-    public Row? Find(ReadOnlySpan<byte> key) =>
-        !IsEmpty && _rows.TryGetValue(new(key.ToArray(), null), out Row? row) ? row : null;
+    public Row? Find(ReadOnlySpan<byte> key) => _rows.TryGetValue(key, out Row? row) ? row : null;
 
     /// <summary>Returns the first row at or after a key, or null.</summary>
-    public Row? FirstFrom(ReadOnlySpan<byte> key) => IsEmpty ? null : At(CountBefore(key));
+    public Row? FirstFrom(ReadOnlySpan<byte> key) => At(CountBefore(key));
 
     /// <summary>Returns the last row before a key, or null.</summary>
-    public Row? LastBefore(ReadOnlySpan<byte> key) => IsEmpty ? null : At(CountBefore(key) - 1);
+    public Row? LastBefore(ReadOnlySpan<byte> key) => At(CountBefore(key) - 1);
 
-    /// <summary>Adds a row, unless one has its key.</summary>
-    public void Add(Row row) => _rows.Add(row);
+    /// <summary>Adds a row. No other may have its key.</summary>
+    public void Add(Row row)
+    {
+        _rows.Dictionary.Add(row.Key, row);
+        _sorted?.Add(row);
+    }
 
     /// <summary>Removes a row.</summary>
-    public void Remove(Row row) => _rows.Remove(row);
+    public void Remove(Row row)
+    {
+        _rows.Dictionary.Remove(row.Key);
+        _sorted?.Remove(row);
+    }
 
-    private Row? At(int index) => index >= 0 && index < _rows.Count ? _rows[index] : null;
+    private Row? At(int index) => index >= 0 && index < Sorted.Count ? Sorted[index] : null;
 
     private int CountBefore(ReadOnlySpan<byte> key) =>
-        _rows.IndexOf(new(key.ToArray(), null)) is var index && index >= 0 ? index : ~index;
+        Sorted.IndexOf(new(key.ToArray(), null)) is var index && index >= 0 ? index : ~index;
+
+    private sealed class KeyComparer(ulong seed)
+        : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
+    {
+        public bool Equals(byte[]? x, byte[]? y) => Equals(x.AsSpan(), y!);
+
+        public bool Equals(ReadOnlySpan<byte> alternate, byte[] other) => alternate.SequenceEqual(other);
+
+        public int GetHashCode(byte[] obj) => GetHashCode(obj.AsSpan());
+
+        public int GetHashCode(ReadOnlySpan<byte> alternate) => unchecked((int)SipHash.Compute(alternate, seed));
+
+        public byte[] Create(ReadOnlySpan<byte> alternate) => alternate.ToArray();
+    }
 }
 
 /// <summary>A row of a <see cref="RowSet"/>.</summary>
