@@ -35,7 +35,7 @@ internal static class SmallBudgets
             DroppedPending = Draw(usual.DroppedPending, 1, 3),
             RelayedBytes = Draw(usual.RelayedBytes, 60, 200),
             MovedRows = 2 + random.Below(12), // A full step would convert a whole simulated keyspace.
-            ParallelCommits = random.Below(usual.ParallelCommits + 1), // With 0, all jobs wait for others.
+            UngroupedJobs = random.Chance(1, 2) ? 0 : 1 + random.Below(3), // With 0, all jobs wait for others.
             GroupWaitMilliseconds = random.Chance(1, 3) ? usual.GroupWaitMilliseconds : 50 + random.Below(200),
         };
 

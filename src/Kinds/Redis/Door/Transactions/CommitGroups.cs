@@ -101,7 +101,7 @@ internal sealed class CommitGroups(RedisKeyspace keyspace)
     {
         bool isPaused = Now < _pausedUntil;
         bool waits = !isOverdue && !isPaused && _waitingBytes < CrossSlotJob.FreeBytes
-            && _running.Count >= keyspace.Budgets.ParallelCommits;
+            && _running.Sum(static group => group.Waiters.Count) >= keyspace.Budgets.UngroupedJobs;
         List<Group> groups = [];
         if (waits) { return groups; }
         while (_waiting is [var first, ..])

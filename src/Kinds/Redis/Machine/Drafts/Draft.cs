@@ -406,7 +406,7 @@ public sealed class Draft : IChangeListener
         else
         {
             foreach (PartStep.Watched key in job.Watched) { ShardOf(KeySlot.Of(key.Key.Span)).Part.Watched.Add(key); }
-            RunAtomically(job, [.. job.Commands], isTransaction: true, random.Next(), scripts);
+            RunInScope(job, [.. job.Commands], isTransaction: true, random.Next(), scripts);
         }
 
         job.DatabaseAfter = _data.Database;
@@ -415,45 +415,71 @@ public sealed class Draft : IChangeListener
 
     private void RunPipeline(DraftJob job, Prng random, ScriptHost? scripts)
     {
-        List<Arguments>? queued = null;
-        foreach (Arguments words in job.Commands)
+        for (ReadOnlySpan<Arguments> left = [.. job.Commands]; !left.IsEmpty;)
         {
-            if (PipelinedTransaction.Begins(words)) { queued = []; }
-            else if (queued is null) { RunAtomically(job, [words], isTransaction: false, random.Next(), scripts); }
-            else if (!PipelinedTransaction.Ends(words)) { queued.Add(words); }
+            int count = 1;
+            if (PipelinedTransaction.Begins(left[0]))
+            {
+                while (!PipelinedTransaction.Ends(left[count])) { count++; }
+                PipelinedTransaction.WriteQueued(job.Reply, count - 1);
+                RunInScope(job, left[1..count++], isTransaction: true, random.Next(), scripts);
+            }
             else
             {
-                PipelinedTransaction.WriteQueued(job.Reply, queued.Count);
-                RunAtomically(job, [.. queued], isTransaction: true, random.Next(), scripts);
-                queued = null;
+                // A script needs a scope of its own, which knows whether it has written.
+                bool isScript = scripts is not null && IsScript(left[0]);
+                while (!isScript && count < left.Length && !PipelinedTransaction.Begins(left[count])
+                    && (scripts is null || !IsScript(left[count])))
+                {
+                    count++;
+                }
+
+                RunInScope(job, left[..count], isTransaction: false, random.Next(), scripts);
             }
+
+            left = left[count..];
         }
+
+        static bool IsScript(Arguments words) => CommandTable.Resolve(words)!.HasAny(CommandTraits.Scripting);
     }
 
     // A limit voids the whole draft, so the scope is never aborted.
-    private void RunAtomically(
+    private void RunInScope(
         DraftJob job, ReadOnlySpan<Arguments> commands, bool isTransaction, ulong seed, ScriptHost? scripts)
     {
-        if (isTransaction) { job.Reply.Array(commands.Length); }
         var runner = new CommandRunner(_data, seed, scripts)
         {
             Context = isTransaction ? CommandContext.Transaction : CommandContext.Single,
             IsAtomic = true,
             User = job.User.IsUnlimited ? null : job.User,
-            MostReplyBytes = _options.Allowance - _bytes,
         };
+        var scope = new AtomicScope(runner, isFull: false);
+        if (isTransaction)
+        {
+            job.Reply.Array(commands.Length);
+            RunAtomically(job, runner, commands);
+        }
+        else
+        {
+            foreach (Arguments words in commands) { RunAtomically(job, runner, [words]); }
+        }
+
+        scope.Commit();
+        job.MayHaveTakenJob |= runner.MayHaveTakenJob;
+        job.HasScriptRead |= runner.HasRead;
+        job.Denials.AddRange(runner.Denials);
+    }
+
+    private void RunAtomically(DraftJob job, CommandRunner runner, ReadOnlySpan<Arguments> commands)
+    {
         CommandSpec? only = commands is [var one] ? CommandTable.Resolve(one) : null;
         long working = WorkingFactor * _options.Allowance;
         bool holdsOnlyReply = only?.Spread == SpreadForm.Join; // A view does not count a reply against the setting.
         _data.Memory.OverrideLimit(holdsOnlyReply ? working : Math.Min(working, _options.MemoryLimit));
-        (int found, int missed) = (_data.Found, _data.Missed);
-        var scope = new AtomicScope(runner, isFull: false);
+        runner.MostReplyBytes = _options.Allowance - _bytes;
+        (int found, int missed, long replied) = (_data.Found, _data.Missed, runner.ReplySize);
         foreach (Arguments words in commands) { runner.Run(words, job.Reply); }
-        scope.Commit();
-        Take(runner.ReplySize);
-        job.MayHaveTakenJob |= runner.MayHaveTakenJob;
-        job.HasScriptRead |= runner.HasRead;
-        job.Denials.AddRange(runner.Denials);
+        Take(runner.ReplySize - replied);
         if (only is { IsReadOnly: true })
         {
             job.Looks = (job.Looks.Found + _data.Found - found, job.Looks.Missed + _data.Missed - missed);

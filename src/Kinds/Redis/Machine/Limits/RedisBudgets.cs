@@ -26,8 +26,8 @@ public sealed record RedisBudgets
     /// <summary>The commands of several clients that share one draft.</summary>
     public int SharedCommands { get; init; } = 256;
 
-    /// <summary>The commits across slots that a member runs before further ones wait to form a group.</summary>
-    public int ParallelCommits { get; init; } = 2;
+    /// <summary>The pipelines across shards that a member commits at once before further ones wait for a group.</summary>
+    public int UngroupedJobs { get; init; } = 3;
 
     /// <summary>The longest time that they wait.</summary>
     public int GroupWaitMilliseconds { get; init; } = 10;
