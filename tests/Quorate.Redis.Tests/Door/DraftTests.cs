@@ -134,12 +134,15 @@ public sealed class DraftTests
         Assert.Equal(before, Proposals);
     }
 
-    [Fact]
-    public async Task A_read_shows_no_half_of_a_transaction_between_its_views()
+    // Without MULTI, the first attempt is a plain read, whose first round takes marks.
+    [Theory]
+    [InlineData("MULTI|MGET b a|EXEC", 1)]
+    [InlineData("MGET b a", 2)]
+    public async Task A_read_shows_no_half_of_a_transaction_between_its_views(string lines, int read)
     {
         await _client.DoTogether("MSET a 1 b 1", "DBSIZE");
-        BeforeRead(shard: 3, number: 1, "SET b 2", "SET a 2");
-        Assert.Equal("*2 $1 2 $1 2", await _client.Do("MGET b a"));
+        BeforeRead(shard: 3, read, "SET b 2", "SET a 2");
+        Assert.EndsWith("*2 $1 2 $1 2", await _client.DoTogether(lines.Split('|')), StringComparison.Ordinal);
     }
 
     // The token is in one of the two keys at all times, but each view misses it.
@@ -153,7 +156,7 @@ public sealed class DraftTests
         {
             if (++reads is >= 2 and <= 4) { WriteDirectly(moves[reads - 2]); }
         };
-        Assert.Equal(":1", await _client.Do("EXISTS b a"));
+        Assert.Equal("+OK +QUEUED *1 :1", await _client.DoTogether("MULTI", "EXISTS b a", "EXEC"));
     }
 
     [Theory]

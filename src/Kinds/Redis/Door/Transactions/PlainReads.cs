@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Quorate.Core;
 using Quorate.Doors.Common;
 using Quorate.Doors.Shards;
@@ -12,7 +13,7 @@ namespace Quorate.Redis.Door;
 /// <param name="keyspace">The keyspace.</param>
 internal sealed class PlainReads(RedisKeyspace keyspace) : IInlineCaller
 {
-    private readonly ShardHeads _heads = new();
+    private readonly ConcurrentDictionary<ShardId, HeadCache> _heads = [];
 
     /// <summary>Answers a job that only reads. Returns null if it needs a draft.</summary>
     public ValueTask<CommitResult?> TryRunAsync(CrossSlotJob job) =>
@@ -42,7 +43,7 @@ internal sealed class PlainReads(RedisKeyspace keyspace) : IInlineCaller
             if (outcome is RequestOutcome.TooBusy or RequestOutcome.NoShard) { return null; }
             if (outcome != RequestOutcome.Done) { return CommitResult.Unread(outcome); }
             ulong seed = (ulong)keyspace.Scheduler.GetTimestamp();
-            if (!read.TryRun(_heads, keyspace.UnixMilliseconds, seed, CrossSlotJob.FreeBytes)) { return null; }
+            if (!read.TryRun(HeadsOf, keyspace.UnixMilliseconds, seed, CrossSlotJob.FreeBytes)) { return null; }
         }
         catch (CorruptFileException)
         {
@@ -67,6 +68,8 @@ internal sealed class PlainReads(RedisKeyspace keyspace) : IInlineCaller
 
         return CommitResult.Done;
     }
+
+    private HeadCache HeadsOf(ShardId shard) => _heads.GetOrAdd(shard, static _ => new());
 
     private bool TryTakeMarks(PlainRead read)
     {

@@ -49,18 +49,19 @@ public sealed class PlainRead
     }
 
     /// <summary>Runs the commands. If it returns false, their replies are void.</summary>
-    /// <param name="heads">The keyspace's decoded records.</param>
+    /// <param name="heads">Returns the cache of a shard's record.</param>
     /// <param name="unixTime">The agreed time, in milliseconds.</param>
     /// <param name="seed">For random choices.</param>
     /// <param name="maxReplyBytes">The limit of all replies together.</param>
-    public bool TryRun(ShardHeads heads, long unixTime, ulong seed, int maxReplyBytes)
+    public bool TryRun(Func<ShardId, HeadCache> heads, long unixTime, ulong seed, int maxReplyBytes)
     {
         foreach (ReadShard shard in Shards)
         {
-            if (!shard.TryBegin(heads, _job.Database)) { return false; }
+            if (!shard.TryBegin(heads(shard.Group.Shard), _job.Database)) { return false; }
         }
 
         _job.Clear();
+        _job.DatabaseAfter = _job.Database;
         int begin = _job.Reply.Bytes.Length;
         var data = new Dataset(Shards[0].View!, Shards[0].Head)
         {
@@ -175,12 +176,12 @@ public sealed class ReadShard(KeyspaceGroup group)
     internal WatchedView Rows { get; private set; } = null!;
 
     /// <summary>Returns false if the shard has other slots, or the database was replaced after the mark.</summary>
-    internal bool TryBegin(ShardHeads heads, int database)
+    internal bool TryBegin(HeadCache heads, int database)
     {
         (IReadView mark, IReadView view) = (Mark!, View!);
-        StateHead? before = heads.Of(group.Shard, mark);
+        StateHead? before = heads.Read(mark);
         bool isSameEntry = view.AppliedIndex == mark.AppliedIndex;
-        StateHead? head = isSameEntry ? before : heads.Of(group.Shard, view);
+        StateHead? head = isSameEntry ? before : heads.Read(view);
         if (before is null || head?.Origin is null || before.Slots != group.Slots || head.Slots != group.Slots)
         {
             return false;
