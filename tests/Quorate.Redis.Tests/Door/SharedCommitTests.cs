@@ -92,15 +92,16 @@ public sealed class SharedCommitTests
     {
         await Do("MSET a 0 b 0 c 0 d 0", "DBSIZE");
         var client = new RespClient(_keyspace);
-        await client.DoTogether("HELLO 3", "CLIENT TRACKING ON", "GET a");
+        await client.DoTogether("HELLO 3", "CLIENT TRACKING ON", "GET {a}1");
         var gate = new TaskCompletionSource();
         _node[3].BeforeProposal = command => _node[3].Gate = Decode(command.Span) is Settle ? gate.Task : _node[3].Gate;
-        (Task<string> other, Task<string> own) = (Count(1, "bcb"), client.DoTogether("INCR b", "INCR a", "INCR c"));
+        Task<string> other = Count(1, "bcb");
+        Task<string> own = client.DoTogether("INCR {b}1", "INCR {a}1", "INCR {c}1");
         _node.Clock.Pass(GroupWait);
         await Eventually.HoldsAsync(() => Assert.Equal(1, _node[3].Waiting));
         Assert.False(own.IsCompleted);
         gate.SetResult();
-        Assert.Contains("invalidate *1 $1 a", await own, StringComparison.Ordinal);
+        Assert.Contains("invalidate *1 $4 {a}1", await own, StringComparison.Ordinal);
         await other;
     }
 
