@@ -16,6 +16,7 @@ public sealed record RedisOrderWorkload() : RedisWorkload("set")
     private const int Database = 1; // No other workload has keys there, or in the next one.
     private const int FamilySize = 50; // The keys that one pattern matches.
     private const int RecentKeys = 12;
+    private const int Partners = 5;
 
     private readonly List<OrderedCall> _calls = [];
     private readonly HashSet<int> _stored = [];
@@ -51,13 +52,18 @@ public sealed record RedisOrderWorkload() : RedisWorkload("set")
     private protected override void Ask(Session session)
     {
         Prng random = session.Random;
-        var partner = (Session)(session.State ??= new Session(this, session.Cluster, end: 0, random.Split(2)));
+        var partners = (Session[])(session.State ??= Enumerable.Range(2, Partners)
+            .Select(i => new Session(this, session.Cluster, end: 0, random.Split((ulong)i))).ToArray());
+        Session partner = partners[0];
         switch (random.Below(40))
         {
             case 0:
                 Flush(session);
                 break;
-            case < 10:
+            case < 4:
+                Burst(session, partners);
+                break;
+            case < 12:
                 Race(session, partner);
                 break;
             case < 20:
@@ -83,6 +89,25 @@ public sealed record RedisOrderWorkload() : RedisWorkload("set")
         void End()
         {
             if (--left == 0) { one.Idle(); }
+        }
+    }
+
+    // Pipelines that reach one member together share a commit. The client reads their keys meanwhile.
+    private void Burst(Session reader, Session[] writers)
+    {
+        (Prng random, int first, int left) = (reader.Random, _keys, writers.Length + 1);
+        foreach (Session writer in writers)
+        {
+            Send(writer, [.. Enumerable.Range(0, 3 + random.Below(3)).Select(_ => Set())], End);
+        }
+
+        int[] keys = [.. Enumerable.Range(0, 4).Select(_ => first + random.Below(_keys - first)).OrderDescending()];
+        OrderedCall[] reads = random.Chance(1, 2) ? [GetAll(keys)] : [.. keys.Select(Get)];
+        reader.Cluster.After(random.Between(1, 200_000), () => Send(reader, reads, End));
+
+        void End()
+        {
+            if (--left == 0) { reader.Idle(); }
         }
     }
 
@@ -145,6 +170,12 @@ public sealed record RedisOrderWorkload() : RedisWorkload("set")
 
     private static OrderedCall Get(int key) =>
         new(["GET", NameOf(key)]) { Parse = (call, reply) => call.Reads.Add((key, reply is not null)) };
+
+    private static OrderedCall GetAll(int[] keys) => new(["MGET", .. keys.Select(NameOf)])
+    {
+        Parse = (call, reply) =>
+            call.Reads.AddRange(keys.Zip((object?[])reply!, static (key, value) => (key, value is not null))),
+    };
 
     private OrderedCall Set() => new(["SET", NameOf(_keys), "1"]) { Writes = [_keys++] };
 
