@@ -29,7 +29,8 @@ internal ref struct PackedLocks
 
     private readonly int Count => _locks.Length / sizeof(ulong);
 
-    private readonly ulong this[int index] => BinaryPrimitives.ReadUInt64LittleEndian(_locks[(index * sizeof(ulong))..]);
+    private readonly ulong this[int index] =>
+        BinaryPrimitives.ReadUInt64LittleEndian(_locks[(index * sizeof(ulong))..]);
 
     /// <summary>Adds the locks of a part. Returns false if they need rows of their own.</summary>
     public static bool TryTake(IStoreWriter store, LockSet wanted, LockHolder holder)

@@ -88,7 +88,7 @@ public sealed class PlainReadTests
         await FillAsync();
         const string Line = "MGET a b c {d}1 e f g h i j";
         Dictionary<ShardId, IReadView> views = Plan(Line).Shards.ToDictionary(static one => one.Group.Shard, Open);
-        Dictionary<ShardId, HeadCache> heads = views.Keys.ToDictionary(static one => one, static _ => new HeadCache());
+        var heads = views.Keys.ToDictionary(static one => one, static _ => new HeadCache());
         DraftJob job = JobOf(Line);
         long bytes = Allocated.By(() =>
         {

@@ -12,7 +12,7 @@ using static Quorate.StateMachines.Transactions.TransactionCommand;
 
 namespace Quorate.Redis.Tests.Door;
 
-/// <summary>Groups of pipelines, and their locks. The tags b, c, d and a lie in the four shards, in this order.</summary>
+/// <summary>Group commit and packed locks. The tags b, c, d and a lie in the four shards, in this order.</summary>
 public sealed class SharedCommitTests
 {
     private static readonly TimeSpan GroupWait = TimeSpan.FromMilliseconds(500); // The clock does not skip so much.
@@ -26,6 +26,8 @@ public sealed class SharedCommitTests
         _node = new(4, _listeners);
         _keyspace = Open(ungroupedJobs: 0);
     }
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact]
     public async Task Pipelines_without_common_keys_share_a_commit()
@@ -154,11 +156,9 @@ public sealed class SharedCommitTests
         await SendAsync(new Settle([new(new(1, 103), LogIndex.Zero)]));
         Assert.Equal(rows, _node[3].RowKeys.Count);
 
-        static Prepare WholeShard(ulong number) =>
-            new(new(1, number), 6, default, new EffectPart(SlotRange.Count - 1) { Needs = PartNeeds.ReadsShard }.Encode());
+        static Prepare WholeShard(ulong number) => new(
+            new(1, number), 6, default, new EffectPart(SlotRange.Count - 1) { Needs = PartNeeds.ReadsShard }.Encode());
     }
-
-    private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     // It writes all its keys but {a}read.
     private static EffectPart PartOf(string[] keys)

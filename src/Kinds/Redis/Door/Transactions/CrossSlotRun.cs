@@ -45,8 +45,8 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
     private (Keyspace? Map, long Since) _outdated;
 
     /// <summary>
-    /// Null unless the jobs are one of the <see cref="CommitGroups"/>. They then make only one attempt, which this shard
-    /// coordinates.
+    /// Null unless the jobs are one of the <see cref="CommitGroups"/>. They then make only one attempt, which this
+    /// shard coordinates.
     /// </summary>
     public ShardId? GroupCoordinator { get; init; }
 
