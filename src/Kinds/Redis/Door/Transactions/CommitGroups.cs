@@ -5,8 +5,8 @@ using Quorate.StateMachines.Transactions;
 namespace Quorate.Redis.Door;
 
 /// <summary>
-/// Group commit for pipelines without common keys. Those that arrive while other commits are running wait briefly, and then
-/// share one draft and one commit. Thread-safe.
+/// Group commit for pipelines without common keys. Those that arrive while other commits are running wait briefly,
+/// and then share one draft and one commit. Thread-safe.
 /// </summary>
 /// <remarks>
 /// No job fails because of a neighbour. A group makes one attempt, and if that has no effect, each job runs by itself.

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
 using Quorate.Doors.Common;
-using Quorate.Doors.Shards;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;

@@ -31,7 +31,7 @@ public sealed class PlainRead
         {
             Arguments words = job.Commands[i];
             CommandSpec spec = CommandTable.Resolve(words)!;
-            if (!spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting)
+            if (!spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting | CommandTraits.ReadsClock)
                 || (!job.User.IsUnlimited && job.User.Judge(spec, words) is not null))
             {
                 return null;

@@ -26,7 +26,7 @@ public sealed record RedisBudgets
     /// <summary>The commands of several clients that share one draft.</summary>
     public int SharedCommands { get; init; } = 256;
 
-    /// <summary>The pipelines across shards that a member commits at once before further ones wait for a group.</summary>
+    /// <summary>The pipelines that a member commits across shards before further ones wait for a group.</summary>
     public int UngroupedJobs { get; init; } = 3;
 
     /// <summary>The longest time that they wait.</summary>
