@@ -1,7 +1,6 @@
 using Quorate.Core;
 using Quorate.Doors.Transactions;
 using Quorate.Fixtures;
-using Quorate.Node;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
