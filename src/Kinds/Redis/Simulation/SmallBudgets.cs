@@ -35,8 +35,9 @@ internal static class SmallBudgets
             DroppedPending = Draw(usual.DroppedPending, 1, 3),
             RelayedBytes = Draw(usual.RelayedBytes, 60, 200),
             MovedRows = 2 + random.Below(12), // A full step would convert a whole simulated keyspace.
-            UngroupedJobs = random.Chance(1, 2) ? 0 : 1 + random.Below(3), // With 0, all jobs wait for others.
+            UngroupedJobs = random.Chance(3, 4) ? 0 : 1 + random.Below(3), // With 0, all jobs wait for others.
             GroupWaitMilliseconds = random.Chance(1, 3) ? usual.GroupWaitMilliseconds : 50 + random.Below(200),
+            GroupPauseFactor = random.Chance(3, 4) ? 0 : usual.GroupPauseFactor,
         };
 
         int Draw(int full, int least, int most) => random.Chance(1, 3) ? least + random.Below(most - least + 1) : full;

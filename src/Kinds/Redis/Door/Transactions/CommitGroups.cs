@@ -16,7 +16,6 @@ namespace Quorate.Redis.Door;
 internal sealed class CommitGroups(RedisKeyspace keyspace)
 {
     private const int MaxJobBytes = CrossSlotJob.FreeBytes / 2; // A larger job is worth a commit of its own.
-    private const int PauseFactor = 4;
 
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(10);
 
@@ -147,7 +146,8 @@ internal sealed class CommitGroups(RedisKeyspace keyspace)
         List<Group> groups;
         lock (_gate)
         {
-            TimeSpan? until = Now + (wasted * PauseFactor > MaxPause ? MaxPause : wasted * PauseFactor);
+            TimeSpan? pause = wasted * keyspace.Budgets.GroupPauseFactor;
+            TimeSpan? until = Now + (pause > MaxPause ? MaxPause : pause);
             if (until > _pausedUntil) { _pausedUntil = until.Value; }
             _running.Remove(group);
             groups = TakeGroups();

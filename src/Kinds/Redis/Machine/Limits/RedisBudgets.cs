@@ -32,6 +32,9 @@ public sealed record RedisBudgets
     /// <summary>The longest time that they wait.</summary>
     public int GroupWaitMilliseconds { get; init; } = 10;
 
+    /// <summary>After a failed commit, no groups form for this multiple of its duration.</summary>
+    public int GroupPauseFactor { get; init; } = 4;
+
     /// <summary>The bytes of rows that a draft fetches from another member at once.</summary>
     public int FetchedBytes { get; init; } = RowFetch.MaxAnswerBytes;
 
