@@ -37,6 +37,9 @@ internal static class SmallBudgets
             MovedRows = 2 + random.Below(12), // A full step would convert a whole simulated keyspace.
             RidingRows = Draw(usual.RidingRows, 0, 6),
             RidingBytes = Draw(usual.RidingBytes, 200, 600),
+            UngroupedJobs = random.Chance(3, 4) ? 0 : 1 + random.Below(3), // With 0, all jobs wait for others.
+            GroupWaitMilliseconds = random.Chance(1, 3) ? usual.GroupWaitMilliseconds : 50 + random.Below(200),
+            GroupPauseFactor = random.Chance(3, 4) ? 0 : usual.GroupPauseFactor,
         };
 
         int Draw(int full, int least, int most) => random.Chance(1, 3) ? least + random.Below(most - least + 1) : full;
