@@ -238,6 +238,7 @@ public ref struct ByteReader
     /// <summary>A LEB128 number of at most 10 bytes.</summary>
     public ulong VarUInt()
     {
+        if (!Failed && Offset < _bytes.Length && _bytes[Offset] < 0x80) { return _bytes[Offset++]; }
         ulong value = 0;
         for (int shift = 0; shift < 64 && !Failed && Offset < _bytes.Length; shift += 7)
         {
@@ -278,7 +279,14 @@ public ref struct ByteReader
     }
 
     /// <summary>A varint length, then the bytes; a view of the input.</summary>
-    public ReadOnlySpan<byte> Bytes() => Raw(Count(Remaining));
+    public ReadOnlySpan<byte> Bytes()
+    {
+        // Collections are lists of short elements, and their commands spend much of their time here.
+        ReadOnlySpan<byte> rest = _bytes[Offset..];
+        if (Failed || rest.IsEmpty || rest[0] >= Math.Min(0x80, rest.Length)) { return Raw(Count(Remaining)); }
+        Offset += 1 + rest[0];
+        return rest.Slice(1, rest[0]);
+    }
 
     /// <summary>A varint length, then UTF-8.</summary>
     public string Text() => Encoding.UTF8.GetString(Bytes());

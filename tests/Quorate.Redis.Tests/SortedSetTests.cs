@@ -40,13 +40,14 @@ public sealed class SortedSetTests
 
     // Goal: however members come, move and go, sets of all sizes answer as a sorted list does, also after a restart; and nothing is left of them.
     [Theory]
-    [InlineData(1, 15)]
-    [InlineData(2, 60)]
-    [InlineData(3, 3000)]
-    [InlineData(4, 3000)]
+    [InlineData(1, 15, FeatureLevel.Newest)]
+    [InlineData(2, 60, FeatureLevel.Newest)]
+    [InlineData(3, 3000, FeatureLevel.Newest)]
+    [InlineData(4, 3000, FeatureLevel.FifthRelease)]
     [Trait("Category", "Slow")]
-    public void Random_commands_answer_as_a_sorted_list_does(ulong seed, int members)
+    public void Random_commands_answer_as_a_sorted_list_does(ulong seed, int members, int level)
     {
+        _redis.Level = level;
         var random = new Prng(seed);
         var scores = new SortedDictionary<string, long>(StringComparer.Ordinal);
         for (int i = 0; i < (members < 1000 ? 600 : 200); i++)
@@ -97,20 +98,17 @@ public sealed class SortedSetTests
         Assert.Equal(1, _redis.Store.Count);
     }
 
-    // Goal: where somebody stands among a million is told, and who stands there, by some hundred rows; and a member more or less costs a few small rows.
     [Theory]
-    [InlineData(50_000)]
-    [InlineData(1_000_000, Traits = ["Category", "Long"])]
-    public void Ranks_in_a_large_set_take_some_hundred_rows(int members)
+    [InlineData(FeatureLevel.FifthRelease, 20_000, 1000)]
+    [InlineData(FeatureLevel.Newest, 20_000, 2)]
+    [InlineData(FeatureLevel.Newest, 1_000_000, 4, Traits = ["Category", "Long"])]
+    public void A_rank_reads_few_rows_and_a_change_writes_few_bytes(int level, int members, int maxRows)
     {
         var store = new CountingStore();
-        var data = new Dataset(store, StateHead.New(1));
-        Entry entry = data.Open("z"u8.ToArray());
-        entry.Renew(KeyType.SortedSet);
-        entry.Head.Rows = data.Head.TakeRows(slot: 0);
-        var blocks = new ScoreBlocks(data, entry);
+        (Dataset data, Entry entry) = NewKey(store, level);
+        var blocks = ScoreBlocks.Create(data, entry);
         for (int i = 0; i < members; i++) { blocks.Add(Place(i)); }
-        blocks = new ScoreBlocks(data, entry, blocks.Save().ToArray());
+        blocks = ScoreBlocks.Open(data, entry, blocks.Save().ToArray());
         var random = new Prng(1);
         for (int i = 0; i < 200; i++)
         {
@@ -118,14 +116,110 @@ public sealed class SortedSetTests
             store.RowsRead = 0;
             Assert.Equal(rank, blocks.Rank(Place(rank)));
             Assert.Equal(Place(rank), blocks.PlaceAt(rank));
-            Assert.InRange(store.RowsRead, 4, 2000);
+            Assert.InRange(store.RowsRead, 4, 2 * maxRows);
             store.BytesWritten = 0;
             blocks.Remove(Place(rank));
             blocks.Save();
             blocks.Add(Place(rank));
             blocks.Save();
-            Assert.InRange(store.BytesWritten, 1, 2500);
+            Assert.InRange(store.BytesWritten, 1, members < 100_000 ? 2500 : 4000);
         }
+    }
+
+    // Equal scores and a long common prefix make long ends, so a few hundred members need several levels.
+    [Theory]
+    [InlineData(1, 120)]
+    [InlineData(2, 600)]
+    public void A_deep_tree_grows_and_shrinks_without_leaving_rows(ulong seed, int prefixBytes)
+    {
+        var random = new Prng(seed);
+        var store = new CheckedStore(_redis.Machine);
+        (Dataset data, Entry entry) = NewKey(store, FeatureLevel.Newest);
+        var blocks = ScoreBlocks.Create(data, entry);
+        var model = new List<byte[]>();
+        int height = 0;
+        for (int step = 0; step < 500 || model.Count > 0; step++)
+        {
+            byte[] place = [.. new byte[prefixBytes], .. Place(random.Below(10_000))];
+            int at = model.BinarySearch(place, CheckedStore.ByBytes);
+            if (at < 0 && (model.Count == 0 || random.Chance(step < 500 ? 9 : 1, 10)))
+            {
+                blocks.Add(place);
+                model.Insert(~at, place);
+            }
+            else
+            {
+                at = random.Below(3) switch { 0 => 0, 1 => model.Count - 1, _ => random.Below(model.Count) };
+                blocks.Remove(model[at]);
+                model.RemoveAt(at);
+            }
+
+            if (model.Count > 0 && random.Chance(2, 3)) { continue; }
+            byte[] body = blocks.Save().ToArray();
+            (blocks, height) = (ScoreBlocks.Open(data, entry, body), Math.Max(height, body[2]));
+            if (model.Count == 0) { continue; }
+            at = random.Below(model.Count);
+            Assert.Equal(at, blocks.Rank(model[at]));
+            Assert.Equal(model[at], blocks.PlaceAt(at));
+            Assert.Equal(model.Skip(at), Walk(model[at], ScorePlace.End, isReversed: false));
+            Assert.Equal(model.Take(at).Reverse(), Walk([], model[at], isReversed: true));
+        }
+
+        Assert.InRange(height, 4, 12);
+        Assert.Equal(1, store.Count);
+
+        List<byte[]> Walk(byte[] from, byte[] to, bool isReversed)
+        {
+            var places = new List<byte[]>();
+            using var walk = new ScoreWalk(blocks.OpenWalk(), sorted: null, from, to, isReversed);
+            while (walk.Next()) { places.Add(walk.Place.ToArray()); }
+            return places;
+        }
+    }
+
+    [Fact]
+    public void A_set_keeps_its_format_until_it_is_stored_again()
+    {
+        _redis.Level = FeatureLevel.FifthRelease;
+        _redis.Do(["ZADD", "z", .. Enumerable.Range(0, 3000).SelectMany(static i => new[] { Text(i), $"m{i}" })]);
+        _redis.Level = FeatureLevel.Newest;
+        Steps.Run(_redis, ["ZADD z 5000 m0 => :0", "ZREMRANGEBYRANK z 10 1009 => :1000", "ZRANK z m0 => :1999"]);
+        Assert.InRange(NeededLevel(), FeatureLevel.First, FeatureLevel.FifthRelease);
+        Assert.Equal(":2000", _redis.Do("ZRANGESTORE z z 0 -1"));
+        Assert.Equal(FeatureLevel.SixthRelease, NeededLevel());
+
+        _redis.Level = FeatureLevel.FifthRelease; // It can fall after an election.
+        Steps.Run(_redis, ["ZADD z 6000 m1 => :0", "ZREVRANK z m0 => :1"]);
+
+        int NeededLevel() => _redis.Store.Records.Max(static row => DumpedRows.LevelOf(row.Key, row.Value));
+    }
+
+    [Theory]
+    [InlineData("ZADD z 2000 m7")]
+    [InlineData("ZREM z m7")]
+    [InlineData("ZREVRANK z m7")]
+    [InlineData("ZCOUNT z 100 2500")]
+    [InlineData("ZRANGE z 1000 1009")]
+    [InlineData("ZREVRANGE z 0 9")]
+    [InlineData("ZREMRANGEBYSCORE z 5 5")]
+    [InlineData("ZPOPMIN z")]
+    public void Small_commands_on_a_large_set_open_no_cursor(string command)
+    {
+        _redis.Do(["ZADD", "z", .. Enumerable.Range(0, 3000).SelectMany(static i => new[] { Text(i), $"m{i}" })]);
+        int cursors = _redis.Store.Cursors;
+        _redis.Store.Lookups = [];
+        Assert.DoesNotContain("ERR", _redis.Do(command), StringComparison.Ordinal);
+        Assert.Equal(cursors, _redis.Store.Cursors);
+        Assert.InRange(_redis.Store.Lookups.Count, 2, 12);
+    }
+
+    private static (Dataset Data, Entry Entry) NewKey(IStoreWriter store, int level)
+    {
+        var data = new Dataset(store, StateHead.New(1)) { Level = level };
+        Entry entry = data.Open("z"u8.ToArray());
+        entry.Renew(KeyType.SortedSet);
+        entry.Head.Rows = data.Head.TakeRows(slot: 0);
+        return (data, entry);
     }
 
     private static byte[] Place(int number)

@@ -1,5 +1,7 @@
+using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
 
 namespace Quorate.Storage.Engine;
 
@@ -23,6 +25,9 @@ internal sealed unsafe class MemTable : Shared
     private const int LeastWords = 8;
     private const int FilterGrowth = 4;
     private const int KeysPerWord = 8; // At most, when the filter grows: then one in twenty that are not here passes.
+    private const int MinRecentSlots = 16;
+    private const int MaxRecentSlots = 128 * 1024;
+    private const int RecordsPerSearch = 16; // With fewer of the writer's searches, RecentNodes would not pay.
 
     private readonly List<nint> _slabs = [];
     private readonly nint[] _staged = new nint[MaxStaged]; // Complete nodes that are not in the list yet.
@@ -35,6 +40,8 @@ internal sealed unsafe class MemTable : Shared
     private readonly FilterPrefixLength? _prefixLength;
     private ulong[] _filter; // When it grows, readers go on with the one they have: what they may see is in it.
     private DeletedRanges? _deleted;
+    private volatile RecentNodes? _recent;
+    private long _earlierSearches; // Those before _recent was last replaced.
 
     /// <param name="prefixLength">What the filter knows of a key; null: there is no filter.</param>
     /// <param name="expected">As many records may come, so that the filter need not grow: that takes milliseconds.</param>
@@ -64,6 +71,9 @@ internal sealed unsafe class MemTable : Shared
 
     /// <inheritdoc cref="MemIndex.Descents"/>
     public long Descents => _index.Descents;
+
+    // How often the writer has had to search the index for a key that is here.
+    public long Searches { get; private set; }
 
     // It takes more than an empty one need take.
     public bool IsRoomy => _filter.Length > LeastWords;
@@ -116,6 +126,7 @@ internal sealed unsafe class MemTable : Shared
             value.CopyTo(new Span<byte>(node + sizeof(Header) + key.Length, value.Length));
             if (!tail.IsEmpty) { tail.CopyTo(new(node + sizeof(Header) + key.Length + value.Length, tail.Length)); }
             _staged[_stagedCount++] = (nint)node;
+            _recent?.Set(node);
             Count++;
         }
 
@@ -239,6 +250,22 @@ internal sealed unsafe class MemTable : Shared
         return filter.Length == 0 || (filter[WordOf(hash, filter.Length)] & bits) == bits;
     }
 
+    // The newest version of a key as of a sequence number, or null. The hash is that of MayContain.
+    public byte* Find(ReadOnlySpan<byte> key, ulong hash, ulong sequence, bool isWriter)
+    {
+        if (!MayContain(hash)) { return null; }
+        byte* node = FindRecent(key, sequence);
+        if (node != null) { return node; }
+        node = FirstFrom(key, sequence);
+        if (node == null || !Key(node).SequenceEqual(key)) { return null; }
+        if (isWriter) { NoteSearch(node); }
+        return node;
+    }
+
+    // The same without a search; null means that only a search can tell. It finds staged records too.
+    public byte* FindRecent(ReadOnlySpan<byte> key, ulong sequence) =>
+        _recent is { } recent ? recent.Find(key, sequence) : null;
+
     // The newest version of the first key at or after the given one, as of a sequence number; null if there is none.
     public byte* FirstFrom(ReadOnlySpan<byte> key, ulong sequence)
     {
@@ -267,6 +294,9 @@ internal sealed unsafe class MemTable : Shared
     {
         ReadOnlySpan<byte> key = Key(node);
         byte* next = Next(node);
+
+        // Neighbors in the list lie far apart in memory, so the one after the next is requested early.
+        if (Sse.IsSupported && next != null) { Sse.Prefetch0(Next(next)); }
         for (int steps = 0; next != null && Key(next).SequenceEqual(key); steps++)
         {
             // A key that is written again and again has many versions: go round them.
@@ -292,6 +322,21 @@ internal sealed unsafe class MemTable : Shared
 
     // Three bits, which the low bits of the hash choose; the high ones choose the word.
     private static ulong BitsOf(ulong hash) => unchecked((1UL << (int)(hash & 63)) | (1UL << (int)((hash >> 6) & 63)) | (1UL << (int)((hash >> 12) & 63)));
+
+    // The cache begins, and grows, when the writer often has to search for rows that it has written.
+    private void NoteSearch(byte* node)
+    {
+        if ((++Searches - _earlierSearches) * RecordsPerSearch > Count)
+        {
+            int slots = Math.Min(MaxRecentSlots, 1 << BitOperations.Log2((uint)Count));
+            if (slots > (_recent?.Slots ?? MinRecentSlots / 2))
+            {
+                (_recent, _earlierSearches) = (new(this, slots), Searches);
+            }
+        }
+
+        _recent?.Set(node);
+    }
 
     private bool HasNewer(byte* node, ReadOnlySpan<byte> upper, ulong after, ulong sequence)
     {

@@ -8,10 +8,11 @@ namespace Quorate.Storage.Engine;
 internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = false) : SourceCursor
 {
     private readonly int _hiding = Array.FindIndex(sources, static source => source.HidesOlder); // The newest that does; -1: none.
-    private readonly Core.ByteWriter _key = new();
+    private ByteWriter? _key;
     private int _current = -1;
     private int _second = -1; // The nearest of the other sources; -1: none is valid.
     private bool _isForward = true;
+    private bool _isAlone; // True if it is known that no other source has the current key.
 
     public override bool IsValid => _current >= 0;
 
@@ -31,6 +32,9 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
 
     // True if the current record comes from the last source, so no other source has its key.
     public bool IsInOldest => _current == sources.Length - 1;
+
+    // False if no newer source has deleted ranges, so that no range can hide the current record.
+    public bool MayBeHidden => _hiding >= 0 && _current > _hiding;
 
     public override void SeekFirst()
     {
@@ -128,7 +132,7 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
 
     private ReadOnlySpan<byte> CopyKey()
     {
-        _key.Clear();
+        (_key ??= new()).Clear();
         _key.Raw(Key);
         return _key.Written;
     }
@@ -139,10 +143,10 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
     {
         SourceCursor current = sources[_current];
         ReadOnlySpan<byte> second = _second < 0 ? default : sources[_second].Key;
-        if (_second >= 0 && second.SequenceEqual(current.Key)) { return false; }
+        if (!_isAlone && _second >= 0 && second.SequenceEqual(current.Key)) { return false; }
         current.Next();
-        bool isNearest = current.IsValid && (_second < 0 || current.Key.SequenceCompareTo(second) < 0);
-        if (!isNearest || (!showsHidden && PassesHidden())) { Choose(); }
+        _isAlone = current.IsValid && (_second < 0 || current.Key.SequenceCompareTo(second) < 0);
+        if (!_isAlone || (!showsHidden && PassesHidden())) { Choose(); }
         return true;
     }
 
@@ -152,7 +156,7 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
         while (!showsHidden && PassesHidden());
     }
 
-    private bool PassesHidden() => _hiding >= 0 && _current > _hiding && PassDeleted(sources[_current]);
+    private bool PassesHidden() => MayBeHidden && PassDeleted(sources[_current]);
 
     private bool PassDeleted(SourceCursor source)
     {
@@ -166,7 +170,7 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
 
     private void ChooseNearest()
     {
-        (_current, _second) = (-1, -1);
+        (_current, _second, _isAlone) = (-1, -1, false);
         for (int i = 0; i < sources.Length; i++)
         {
             if (!sources[i].IsValid || !IsNearer(i, _second)) { continue; }

@@ -8,7 +8,7 @@ namespace Quorate.Storage.Engine;
 /// A value is a view of its block, which is held until <see cref="Release"/>. Of a reader that finds very much the later values are
 /// copies: it must not keep more memory than the cache has.
 /// </remarks>
-internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
+internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool isOwner = false)
 {
     private const int MostHeld = 32; // Half a MiB of blocks.
     private const int MostComing = 64;
@@ -186,13 +186,13 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
         return new(found, _place.ValueLength);
     }
 
-    private static unsafe bool TryFindInMemory(
+    private unsafe bool TryFindInMemory(
         ReadState state, ulong sequence, ulong hash, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value, out bool isTombstone)
     {
         foreach (MemTable table in state.MemTables)
         {
-            byte* node = table.MayContain(hash) ? table.FirstFrom(key, sequence) : null;
-            if (node != null && MemTable.Key(node).SequenceEqual(key))
+            byte* node = table.Find(key, hash, sequence, isWriter: isOwner && table == state.MemTables[0]);
+            if (node != null)
             {
                 value = MemTable.Value(node);
                 isTombstone = MemTable.IsTombstone(node);

@@ -36,7 +36,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     {
         _context = context;
         _readers = new(context);
-        _reader = _readers.Take();
+        _reader = new(context.Keys, _readers.Counter, isOwner: true);
         _dead = new(() => _sequence);
         _reclaimer = new(context.Options);
         _manifest = manifest;
@@ -144,11 +144,19 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
 
     /// <inheritdoc/>
     public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) =>
-        _reader.TryGet(OwnState, _sequence, records: null, key, out value);
+        FindRecent(key, out value) ?? _reader.TryGet(OwnState, _sequence, records: null, key, out value);
 
     /// <inheritdoc/>
-    public bool TryGetHead(ReadOnlySpan<byte> key, out ValueHead head) =>
-        _reader.TryGetHead(OwnState, _sequence, records: null, key, out head);
+    public bool TryGetHead(ReadOnlySpan<byte> key, out ValueHead head)
+    {
+        if (FindRecent(key, out ReadOnlySpan<byte> value) is not { } isThere)
+        {
+            return _reader.TryGetHead(OwnState, _sequence, records: null, key, out head);
+        }
+
+        head = new(value);
+        return isThere;
+    }
 
     /// <inheritdoc/>
     public bool TryGetFirst(
@@ -254,6 +262,9 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>Steps that cursors and range deletions have taken over deleted rows.</summary>
     internal long SkippedRows => _dead.Skips;
 
+    /// <summary>The owner's searches for keys that the active memtable has.</summary>
+    internal long MemTableSearches => _active.Searches;
+
     /// <summary>
     /// Called when the owner pauses between two publishes. A full memtable is spilled: it goes to a file that the owner
     /// reads, but that neither views nor the manifest know until the next publish.
@@ -325,5 +336,15 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         _active.Release();
         foreach ((MemTable table, LogPosition _) in _waiting) { table.Release(); }
         _waiting.Clear();
+    }
+
+    // Returns null if the key needs a search. This lookup leaves the staged writes to be linked as a group.
+    private unsafe bool? FindRecent(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+    {
+        byte* node = _active.FindRecent(key, _sequence);
+        value = node == null ? default : MemTable.Value(node);
+        if (node == null) { return null; }
+        _readers.Counter?.Add(1);
+        return !MemTable.IsTombstone(node);
     }
 }

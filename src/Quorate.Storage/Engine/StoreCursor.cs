@@ -105,7 +105,7 @@ internal sealed class StoreCursor : ICursor
         _isValid = IsWithin(isForward);
         if (!_isValid) { return false; }
         if (_merged.IsTombstone) { SkipRun(isForward, skips: 0); }
-        else if (_merged.TrySkipDeleted()) { SkipRun(isForward, skips: 1); }
+        else if (_merged.MayBeHidden && _merged.TrySkipDeleted()) { SkipRun(isForward, skips: 1); }
         return _isValid;
     }
 

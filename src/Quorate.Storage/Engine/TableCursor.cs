@@ -9,6 +9,7 @@ namespace Quorate.Storage.Engine;
 internal sealed class TableCursor(BlockUse use) : SourceCursor
 {
     private readonly List<BlockCursor> _path = []; // The index from its top down, then the data block.
+    private BlockCursor _data = null!; // The last of the path, once there is a table.
     private TableFile? _table;
     private ReadAhead? _ahead;
     private CursorValues? _values;
@@ -16,13 +17,13 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
     private int _depth;
     private bool _isCut;
 
-    public override bool IsValid => _table is not null && _path[_depth].IsValid;
+    public override bool IsValid => _table is not null && _data.IsValid;
 
-    public override ReadOnlySpan<byte> Key => _path[_depth].Key;
+    public override ReadOnlySpan<byte> Key => _data.Key;
 
-    public override ReadOnlySpan<byte> Value => IsElsewhere ? Values.Read(Table, Place) : _path[_depth].Value;
+    public override ReadOnlySpan<byte> Value => IsElsewhere ? Values.Read(Table, Place) : _data.Value;
 
-    public override bool IsTombstone => _path[_depth].IsTombstone;
+    public override bool IsTombstone => _data.IsTombstone;
 
     public override ValuePlace Place => IsElsewhere ? ReadPointer(out _) : default;
 
@@ -30,7 +31,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
     {
         get
         {
-            if (!IsElsewhere) { return new(_path[_depth].Value); }
+            if (!IsElsewhere) { return new(_data.Value); }
             int length = ReadPointer(out ReadOnlySpan<byte> head).ValueLength;
             return new(head, length);
         }
@@ -40,14 +41,14 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
 
     public override ulong ValueHash => (IsElsewhere ? Values.FindHash(Table, Place) : null) ?? base.ValueHash;
 
-    public bool IsElsewhere => _path[_depth].IsElsewhere;
+    public bool IsElsewhere => _data.IsElsewhere;
 
-    public long BlockOffset => _path[_depth].BlockOffset;
+    public long BlockOffset => _data.BlockOffset;
 
     public TableFile Table => _table!;
 
     // Where the value is, unless it is elsewhere.
-    public Block Block => _path[_depth].Block;
+    public Block Block => _data.Block;
 
     private CursorValues Values => _values ??= new(fillsCache: use is BlockUse.Point or BlockUse.Scan);
 
@@ -57,6 +58,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         Leave();
         _depth = table.Footer.IndexDepth;
         while (_path.Count <= _depth) { _path.Add(new()); }
+        _data = _path[_depth];
         table.Root.Acquire();
         _path[0].Reset(table.Root, table.Path, table.Footer.Index.Offset);
         _table = table;
@@ -108,8 +110,8 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         if (!IsValid) { ToLast(); }
         else
         {
-            _path[_depth].SeekBefore(key);
-            if (!_path[_depth].IsValid) { ToPreviousBlock(); }
+            _data.SeekBefore(key);
+            if (!_data.IsValid) { ToPreviousBlock(); }
         }
 
         Clip();
@@ -117,15 +119,15 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
 
     public override void Next()
     {
-        _path[_depth].Next();
-        if (!_path[_depth].IsValid) { NextBlock(); }
+        _data.Next();
+        if (!_data.IsValid) { NextBlock(); }
         Clip();
     }
 
     public override void Previous()
     {
-        _path[_depth].Previous();
-        if (!_path[_depth].IsValid) { ToPreviousBlock(); }
+        _data.Previous();
+        if (!_data.IsValid) { ToPreviousBlock(); }
         Clip();
     }
 
@@ -138,14 +140,14 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
     }
 
     public ValuePlace ReadPointer(out ReadOnlySpan<byte> head) =>
-        ValuePlace.TryRead(_path[_depth].Value, out ValuePlace place, out head)
+        ValuePlace.TryRead(_data.Value, out ValuePlace place, out head)
             ? place
             : throw new CorruptFileException(_table!.Path, BlockOffset, "a record points to no value");
 
     // What lies outside of the bounds is not there.
     private void Clip()
     {
-        if (_isCut && IsValid && !_table!.Info.MayHold(Key)) { _path[_depth].Clear(); }
+        if (_isCut && IsValid && !_table!.Info.MayHold(Key)) { _data.Clear(); }
     }
 
     private void ToLast()
@@ -163,15 +165,15 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
             if (!_path[level].IsValid)
             {
                 Require(level == 0);
-                _path[_depth].Clear();
+                _data.Clear();
                 return;
             }
 
             Load(level + 1);
         }
 
-        _path[_depth].Seek(key);
-        Require(_path[_depth].IsValid);
+        _data.Seek(key);
+        Require(_data.IsValid);
     }
 
     // The data block where a key would be found, without reading it. False if all keys are before it.
@@ -206,14 +208,14 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
             Load(level + 1);
         }
 
-        _path[_depth].SeekFirst();
+        _data.SeekFirst();
         Clip();
     }
 
     // To the next record, but not into the next block.
     public void NextInBlock()
     {
-        _path[_depth].Next();
+        _data.Next();
         Clip();
     }
 
@@ -230,7 +232,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
             }
         }
 
-        _path[_depth].Clear();
+        _data.Clear();
     }
 
     private void ToPreviousBlock()

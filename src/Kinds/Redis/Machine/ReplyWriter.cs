@@ -98,9 +98,23 @@ public sealed class ReplyWriter(ByteWriter to)
     /// <summary>Bytes.</summary>
     public void Bulk(ReadOnlySpan<byte> value)
     {
-        Number((byte)'$', value.Length);
-        Put(value);
-        Put("\r\n"u8);
+        // The elements of collections are mostly short, and need only one check for room.
+        int head = value.Length < 10 ? 4 : 5;
+        int length = head + value.Length + 2;
+        if (value.Length >= 100 || IsOverfull || length > Math.Min(_end, to.Capacity) - to.Length)
+        {
+            Number((byte)'$', value.Length);
+            Put(value);
+            Put("\r\n"u8);
+            return;
+        }
+
+        Size += length;
+        Span<byte> bulk = to.Reserve(length);
+        (bulk[0], bulk[1]) = ((byte)'$', (byte)('0' + (value.Length / 10)));
+        (bulk[head - 3], bulk[head - 2], bulk[head - 1]) = ((byte)('0' + (value.Length % 10)), (byte)'\r', (byte)'\n');
+        value.CopyTo(bulk[head..]);
+        (bulk[^2], bulk[^1]) = ((byte)'\r', (byte)'\n');
     }
 
     /// <summary>Writes a bulk string and returns its bytes for the caller to fill, or none if it has no room.</summary>

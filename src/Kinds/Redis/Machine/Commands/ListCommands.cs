@@ -106,6 +106,12 @@ internal static class ListCommands
     private static void ReplyRange(Call call, ElementList list, long from, long count, bool isBackwards = false)
     {
         call.Reply.Array(count);
+        if (list.IsFasterByIndex(count))
+        {
+            for (long i = 0; i < count; i++) { call.Reply.Bulk(list[isBackwards ? from - i : from + i]); }
+            return;
+        }
+
         using var walk = new ElementList.Walk(list, from, isBackwards);
         while (count-- > 0 && walk.Next()) { call.Reply.Bulk(walk.Element); }
     }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
 
@@ -74,7 +75,10 @@ internal static class SortedSetCommands
 
             if (!condition.Allows(isThere, old, score)) { continue; }
             result = isThere || call.IsLegacy ? score : scores[i]; // The reply keeps the sign of -0.
-            if (set.Put(member, score)) { added++; }
+
+            // Older entries look the member up again, since that row counts toward the limit of a script.
+            if (call.Data.Level < FeatureLevel.SixthRelease) { set.TryGet(member, out _); }
+            if (set.Put(member, score, isThere, old)) { added++; }
             else if (old != score) { changed++; }
         }
 

@@ -71,7 +71,7 @@ internal sealed record RowTranslation(KeyType Type, UInt128 Secret, long Shift)
     /// <summary>Returns the body of the target's record.</summary>
     public ReadOnlySpan<byte> BodyOf(Entry source)
     {
-        if (Type == KeyType.SortedSet) { return ScoreBlocks.WithSecret(source.Body, source.Shard.Secret); }
+        if (Type == KeyType.SortedSet) { return ScoreGroups.WithSecret(source.Body, source.Shard.Secret); }
         if (Type != KeyType.Hash) { return source.Body; }
         var expiry = FieldExpiry.Of(source);
         return new FieldExpiry(Deadline(expiry.Time), expiry.Hidden, Floor: null).Encode();

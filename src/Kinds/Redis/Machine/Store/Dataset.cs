@@ -261,6 +261,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     {
         foreach (Entry entry in _used)
         {
+            entry.ReturnBuffers();
             if (_spare.Count < MostSpare) { _spare.Push(entry); }
         }
 

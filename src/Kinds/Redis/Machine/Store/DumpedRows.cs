@@ -28,6 +28,7 @@ internal static class DumpedRows
 
     /// <summary>Returns the feature level that a well-formed row needs.</summary>
     public static int LevelOf(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
+        ScoreTree.IsRoot(BodyOfLargeSortedSet(row, value)) ? FeatureLevel.SixthRelease :
         OutboxFormat.IsRow(row) || IsOfStagedCopy(row, value) ? FeatureLevel.FifthRelease :
         row.SequenceEqual(StoreRows.Head) && StateHead.Read(value).Conversion is not null ? FeatureLevel.FifthRelease :
         row.SequenceEqual(ChangeJournal.EpochsRow) ? FeatureLevel.HistoryEpochs :
@@ -37,11 +38,15 @@ internal static class DumpedRows
             ? FeatureLevel.Redis8Commands
             : FeatureLevel.First;
 
-    private static bool IsOfStagedCopy(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) => row switch
-    {
-        [0x02, _, _, (byte)'e', ..] => StoreRows.LeasedRowsIn(row) is not null,
-        [0x02, _, _, (byte)'k', ..] => KeyHead.Read(value, out int body) is { Type: KeyType.SortedSet, Rows: not 0 }
-            && ScoreBlocks.HasSecret(value[body..]),
-        _ => false,
-    };
+    private static bool IsOfStagedCopy(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
+        row is [0x02, _, _, (byte)'e', ..]
+            ? StoreRows.LeasedRowsIn(row) is not null
+            : ScoreGroups.HasSecret(BodyOfLargeSortedSet(row, value));
+
+    // It is empty for all other rows.
+    private static ReadOnlySpan<byte> BodyOfLargeSortedSet(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
+        row is [0x02, _, _, (byte)'k', ..]
+        && KeyHead.Read(value, out int body) is { Type: KeyType.SortedSet, Rows: not 0 }
+            ? value[body..]
+            : default;
 }

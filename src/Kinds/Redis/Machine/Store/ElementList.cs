@@ -15,11 +15,12 @@ internal sealed class ElementList
     private const int MostCompactBytes = 8 * 1024; // Beyond these Redis has another encoding (list-max-listpack-size -2), and shows it.
     private const int MovedAtOnce = 1024 * 1024; // Bytes.
     private const int FoundAtOnce = 1000; // Elements.
+    private const int MaxLookups = 12;
 
     private readonly Dataset _data;
     private readonly Entry _entry;
-    private readonly ByteWriter _row = new(32);
-    private readonly ByteWriter _body = new(64); // The elements, as long as they have no rows.
+    private readonly ByteWriter _row;
+    private readonly ByteWriter _body; // The elements, as long as they have no rows.
     private NumberRuns? _runs; // Not null: they have rows.
 
     /// <param name="data">Where the key lies.</param>
@@ -28,6 +29,7 @@ internal sealed class ElementList
     {
         _data = data;
         _entry = entry;
+        (_row, _body) = (entry.TakeBuffer(), entry.TakeBuffer());
         if (entry.Head.Rows != 0) { _runs = NumberRuns.Read(entry.Body, Count); }
         else { _body.Raw(entry.Body); }
     }
@@ -46,6 +48,9 @@ internal sealed class ElementList
             return element;
         }
     }
+
+    /// <summary>True if this many neighbors are found faster one by one, through caches, than by a cursor.</summary>
+    public bool IsFasterByIndex(long count) => _runs is not null && count <= MaxLookups && _data.Draft is null;
 
     /// <summary>Adds an element at one of the ends.</summary>
     public void Push(ReadOnlySpan<byte> element, bool atHead) => Insert(atHead ? 0 : Count, element);
@@ -162,12 +167,7 @@ internal sealed class ElementList
         return reader.Offset;
     }
 
-    private void Remove(int begin, int end)
-    {
-        Span<byte> rest = _body.Patch(end, _body.Length - end);
-        rest.CopyTo(_body.Patch(begin, rest.Length));
-        _body.Truncate(begin + rest.Length);
-    }
+    private void Remove(int begin, int end) => _body.Splice(begin, end, default);
 
     private void Replace(int begin, int end, ReadOnlySpan<byte> element)
     {

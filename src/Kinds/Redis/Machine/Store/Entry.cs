@@ -8,6 +8,11 @@ internal sealed class Entry(Dataset data)
     /// <summary>Longest body that is kept.</summary>
     public const int MostKept = 1024; // Larger ones are looked up again rather than copied.
 
+    private const int MaxBuffers = 16;
+    private const int MaxBufferBytes = 2048;
+
+    private List<ByteWriter>? _buffers;
+    private int _takenBuffers;
     private byte[] _body = [];
     private ReadOnlyMemory<byte> _key;
     private int _length; // Of the body; -1: not kept.
@@ -42,6 +47,24 @@ internal sealed class Entry(Dataset data)
 
     /// <summary>Opens the value of a string key. A chunked string has an empty <see cref="Body"/>.</summary>
     public StringValue AsString() => new(data, this);
+
+    /// <summary>Returns an empty buffer, which is the caller's for as long as this entry is valid.</summary>
+    public ByteWriter TakeBuffer()
+    {
+        if (_takenBuffers == MaxBuffers) { return new(64); }
+        if (_takenBuffers == (_buffers ??= []).Count) { _buffers.Add(new(64)); }
+        _buffers[_takenBuffers].Clear();
+        return _buffers[_takenBuffers++];
+    }
+
+    /// <summary>Takes the buffers back when the command is done, and drops the large ones.</summary>
+    public void ReturnBuffers()
+    {
+        while (_takenBuffers > 0)
+        {
+            if (_buffers![--_takenBuffers].Capacity > MaxBufferBytes) { _buffers.RemoveAt(_takenBuffers); }
+        }
+    }
 
     /// <summary>Begins anew with another key.</summary>
     public void Begin(StateHead shard, int database, ReadOnlyMemory<byte> key, int slot, ulong hash)

@@ -20,7 +20,7 @@ internal sealed partial class FieldMap(Dataset data, Entry entry)
     private const int MostCompactBytes = 64;
     private const int MostCompactValue = MostCompactBytes + 1; // Values are those of hashes, which have a byte before them.
 
-    private readonly ByteWriter _row = new(64);
+    private readonly ByteWriter _row = entry.TakeBuffer();
     private readonly ByteWriter _body = Loaded(entry);
 
     /// <summary>How many fields it has, without hidden ones.</summary>
@@ -31,6 +31,9 @@ internal sealed partial class FieldMap(Dataset data, Entry entry)
 
     /// <summary>True if each field has a row of its own.</summary>
     public bool HasRows => entry.Head.Rows != 0;
+
+    /// <summary>The fields and values of a small collection in turn, each with its length.</summary>
+    public ReadOnlySpan<byte> Inline => _body.Written;
 
     /// <summary>The key.</summary>
     public Entry Entry => entry;
@@ -90,9 +93,7 @@ internal sealed partial class FieldMap(Dataset data, Entry entry)
         else
         {
             if (!Find(field, out int start, out _, out int end)) { return false; }
-            byte[] rest = _body.Written[end..].ToArray();
-            _body.Truncate(start);
-            _body.Raw(rest);
+            _body.Splice(start, end, default);
         }
 
         entry.Head.Count--;
@@ -141,7 +142,7 @@ internal sealed partial class FieldMap(Dataset data, Entry entry)
 
     private static ByteWriter Loaded(Entry entry)
     {
-        var body = new ByteWriter(64);
+        ByteWriter body = entry.TakeBuffer();
         if (entry.IsThere && entry.Head.Rows == 0) { body.Raw(entry.Body); }
         return body;
     }

@@ -20,8 +20,8 @@ internal sealed class HashFields
 
     private readonly Dataset _data;
     private readonly Entry _entry;
-    private readonly ByteWriter _stored = new(64);
-    private readonly ByteWriter _row = new(64);
+    private readonly ByteWriter _stored;
+    private readonly ByteWriter _row;
     private bool _hasLostFirst;
 
     /// <param name="data">Where the key lies.</param>
@@ -30,6 +30,7 @@ internal sealed class HashFields
     {
         _data = data;
         _entry = entry;
+        (_stored, _row) = (entry.TakeBuffer(), entry.TakeBuffer());
         Map = new FieldMap(data, entry) { GetsRow = PutEnd };
     }
 

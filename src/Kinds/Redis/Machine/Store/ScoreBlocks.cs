@@ -1,277 +1,179 @@
-using System.Buffers.Binary;
-using System.Numerics;
 using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
 
 /// <summary>
-/// The members of a large sorted set in order of their places. A row has a block of them, and how many; its key is the block's end, which no member of it reaches. One end in 64
-/// is also that of a group of blocks, with a row that says how many members they have, and one in 64 of those that of a group of groups. So a member's rank is told, and a member
-/// found by it, by some hundred rows of a million members.
+/// The members of a large sorted set in the order of their places. A row holds a block of them. Its key is the block's
+/// end, which no member of it reaches. The last block ends behind all places and always exists.
 /// </summary>
 /// <remarks>
-/// A row for each member would cost less to write, but every change of a score would leave a deleted row behind, and whoever comes along has to pass them all. Which ends are
-/// those of groups is told by their hash, so groups need no care when blocks come and go. The last block ends behind all places, is always there, and in no group.
+/// A row for each member would cost less to write, but every change of a score would leave a deleted row for readers to
+/// skip. A subclass keeps the index that finds a block by place or by rank.
 /// </remarks>
-internal sealed class ScoreBlocks
+/// <param name="data">Where the key lies.</param>
+/// <param name="entry">The key, which has a number for rows.</param>
+internal abstract class ScoreBlocks(Dataset data, Entry entry)
 {
     /// <summary>Kind of the rows of blocks: end | members varuint, then each place with its length.</summary>
     public const byte BlockKind = (byte)'s';
 
-    /// <summary>Kind of the rows of the largest groups: end | members varuint. Smaller ones have the kinds between.</summary>
-    public const byte LastKind = BlockKind + Levels;
+    private const int MaxBytes = 512; // A block is written again with each change.
 
-    private const int Levels = 2;
-    private const int LevelBits = 6;
-    private const int SecretBytes = 16;
-    private const int MostBytes = 512; // A block is written anew with each change.
+    private readonly ByteWriter _row = entry.TakeBuffer();
+    private Edit? _edit;
 
-    private readonly Dataset _data;
-    private readonly Entry _entry;
-    private readonly UInt128? _secret; // Of the shard that has chosen the groups, if the set was copied from there.
-    private readonly ByteWriter _row = new(64);
-    private readonly ByteWriter _value = new(2 * MostBytes);
+    /// <summary>Where the key lies.</summary>
+    protected Dataset Data => data;
 
-    // The least end, and the greatest of each level, but for that of the last block; empty: there is none. So nobody has to look for them among deleted rows.
-    private byte[] _least = [];
-    private readonly byte[][] _greatest = [.. Enumerable.Repeat<byte[]>([], Levels + 1)];
+    /// <summary>The key.</summary>
+    protected Entry Entry => entry;
 
-    // The block that is being changed.
-    private readonly ByteWriter _places = new(2 * MostBytes);
-    private byte[]? _end; // Null: none is.
-    private byte[] _begin = []; // What lies from here to its end belongs to it.
-    private long _count;
-    private long _storedCount;
-    private bool _isChanged;
+    /// <summary>A buffer for the value that is written next.</summary>
+    protected ByteWriter Value => field ??= entry.TakeBuffer();
 
-    /// <summary>Begins anew.</summary>
-    /// <param name="data">Where the key lies.</param>
-    /// <param name="entry">The key, which has a number for rows.</param>
-    public ScoreBlocks(Dataset data, Entry entry)
+    /// <summary>Creates an empty set in the format of the entry's feature level.</summary>
+    public static ScoreBlocks Create(Dataset data, Entry entry)
     {
-        _data = data;
-        _entry = entry;
-        Write(default, ScorePlace.End, isAppended: false, []);
+        ScoreBlocks blocks =
+            data.Level >= FeatureLevel.SixthRelease ? new ScoreTree(data, entry) : new ScoreGroups(data, entry);
+        blocks.PutBlock(ScorePlace.End, count: 0, places: default);
+        return blocks;
     }
 
-    /// <summary>Opens what is there.</summary>
-    /// <param name="data">Where the key lies.</param>
-    /// <param name="entry">The key.</param>
-    /// <param name="body">What <see cref="Save"/> said.</param>
-    public ScoreBlocks(Dataset data, Entry entry, ReadOnlySpan<byte> body)
-    {
-        _data = data;
-        _entry = entry;
-        var reader = new ByteReader(body);
-        _least = reader.Bytes().ToArray();
-        for (int level = 0; level <= Levels; level++) { _greatest[level] = reader.Bytes().ToArray(); }
-        if (reader.Remaining == SecretBytes)
-        {
-            _secret = BinaryPrimitives.ReadUInt128LittleEndian(reader.Raw(SecretBytes));
-        }
-
-        Invariant.Holds(reader.AtEnd, $"a large sorted set has a record of {body.Length} bytes");
-    }
-
-    /// <summary>True if the body of a key's record ends with a secret.</summary>
-    public static bool HasSecret(ReadOnlySpan<byte> body)
-    {
-        var reader = new ByteReader(body);
-        for (int ends = Levels + 2; ends > 0; ends--) { reader.Bytes(); }
-        return reader.Remaining == SecretBytes;
-    }
-
-    /// <summary>Returns the body for a copy of the blocks in a shard that may have another secret.</summary>
-    public static ReadOnlySpan<byte> WithSecret(ReadOnlySpan<byte> body, UInt128 secret)
-    {
-        if (HasSecret(body)) { return body; }
-        byte[] longer = [.. body, .. new byte[SecretBytes]];
-        BinaryPrimitives.WriteUInt128LittleEndian(longer.AsSpan(body.Length), secret);
-        return longer;
-    }
+    /// <summary>Opens a stored set, given what <see cref="Save"/> has returned. A set keeps its format.</summary>
+    public static ScoreBlocks Open(Dataset data, Entry entry, ReadOnlySpan<byte> body) =>
+        ScoreTree.IsRoot(body) ? new ScoreTree(data, entry, body) : new ScoreGroups(data, entry, body);
 
     /// <summary>Adds a place that is not there.</summary>
     public void Add(ReadOnlySpan<byte> place)
     {
-        Load(place);
-        int at = OffsetOf(place);
-        bool isAppended = at == _places.Length && _end.AsSpan().SequenceEqual(ScorePlace.End);
-        byte[] rest = _places.Written[at..].ToArray();
-        _places.Truncate(at);
-        _places.Bytes(place);
-        _places.Raw(rest);
-        _count++;
-        _isChanged = true;
-        if (_places.Length > MostBytes) { Flush(isAppended); }
+        Edit edit = Load(place);
+        int at = OffsetOf(edit.Places.Written, place);
+        bool isAppended = at == edit.Places.Length && edit.End.Written.SequenceEqual(ScorePlace.End);
+        Value.Clear();
+        Value.Bytes(place);
+        edit.Places.Splice(at, at, Value.Written);
+        edit.Count++;
+        if (edit.Places.Length > MaxBytes) { Flush(isAppended); }
     }
 
     /// <summary>Removes a place that is there.</summary>
     public void Remove(ReadOnlySpan<byte> place)
     {
-        Load(place);
-        int at = OffsetOf(place);
-        var reader = new ByteReader(_places.Written[at..]);
-        Invariant.Holds(reader.Bytes().SequenceEqual(place), $"a member of {place.Length} bytes, with its score, is in no block");
-        byte[] rest = _places.Written[(at + reader.Offset)..].ToArray();
-        _places.Truncate(at);
-        _places.Raw(rest);
-        _count--;
-        _isChanged = true;
+        Edit edit = Load(place);
+        int at = OffsetOf(edit.Places.Written, place);
+        var reader = new ByteReader(edit.Places.Written[at..]);
+        Invariant.Holds(reader.Bytes().SequenceEqual(place), $"a place of {place.Length} bytes is in no block");
+        edit.Places.Splice(at, at + reader.Offset, default);
+        edit.Count--;
     }
 
-    /// <summary>Writes what has changed.</summary>
-    /// <returns>What the key's record has to keep.</returns>
+    /// <summary>Writes what has changed, and returns the body of the key's record.</summary>
     public ReadOnlySpan<byte> Save()
     {
         Flush();
-        _value.Clear();
-        _value.Bytes(_least);
-        foreach (byte[] end in _greatest) { _value.Bytes(end); }
-        return _secret is { } secret ? WithSecret(_value.Written, secret) : _value.Written;
+        Value.Clear();
+        WriteBody(Value);
+        return Value.Written;
     }
 
-    /// <summary>How many places are before one.</summary>
+    /// <summary>Returns how many places are before one.</summary>
     public long Rank(ReadOnlySpan<byte> place)
     {
+        Flush();
         var block = new ByteReader(Find(place, long.MaxValue, out long rank));
-        for (long left = (long)block.VarUInt(); left > 0 && block.Bytes().SequenceCompareTo(place) < 0; left--) { rank++; }
+        for (long end = rank + (long)block.VarUInt(); rank < end && block.Bytes().SequenceCompareTo(place) < 0;)
+        {
+            rank++;
+        }
+
         return rank;
     }
 
-    /// <summary>The place that has so many before it. There is one.</summary>
+    /// <summary>Returns the place that has this many before it. It must exist.</summary>
     public byte[] PlaceAt(long rank)
     {
+        Flush();
         var block = new ByteReader(Find(ScorePlace.End, rank, out long passed));
         block.VarUInt();
         for (; passed < rank; passed++) { block.Bytes(); }
         return block.Bytes().ToArray();
     }
 
-    /// <summary>Goes from block to block. Nothing may be written before it is disposed of.</summary>
-    public Walk OpenWalk()
+    /// <summary>Goes from block to block. Nothing may be written before the walk is disposed.</summary>
+    public IBlockWalk OpenWalk()
     {
         Flush();
-        return new Walk(this);
+        return NewWalk();
     }
 
-    // The first block that ends behind a place, or with which there are more members than this; by as few rows as it takes.
-    private ReadOnlySpan<byte> Find(ReadOnlySpan<byte> place, long most, out long passed)
-    {
-        Flush();
-        passed = 0;
-        var from = new ByteWriter(64);
-        from.Raw(_least);
-        for (int level = Levels; level >= 0; level--)
-        {
-            if (from.Written.SequenceCompareTo(_greatest[level]) > 0) { continue; }
-            using ICursor cursor = OpenRows(level, from.Written, _greatest[level]);
-            for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next())
-            {
-                ReadOnlySpan<byte> end = StoreRows.ElementIn(cursor.Key);
-                long count = CountIn(cursor.Value);
-                if (end.SequenceCompareTo(place) > 0 || passed + count > most) { break; }
-                passed += count;
-                from.Clear();
-                from.Raw(end);
-                from.U8(0);
-            }
-        }
+    /// <summary>Returns the number at the start of a block.</summary>
+    protected static long CountIn(ReadOnlySpan<byte> value) => (long)new ByteReader(value).VarUInt();
 
-        bool isLast = _least.Length == 0 || from.Written.SequenceCompareTo(_greatest[0]) > 0;
-        return BlockFrom(isLast ? ScorePlace.End : from.Written, out _);
-    }
-
-    // The first block that ends here or later.
-    private ReadOnlySpan<byte> BlockFrom(ReadOnlySpan<byte> end, out ReadOnlySpan<byte> key)
+    /// <summary>Returns the places of a block, each with its length.</summary>
+    protected static ReadOnlySpan<byte> PlacesIn(ReadOnlySpan<byte> block)
     {
-        Row(0, end);
-        bool isThere = _data.Store.TryGetFirst(_row.Written[..StoreRows.ElementPrefixBytes], _row.Written, out key, out ReadOnlySpan<byte> block);
-        Invariant.Holds(isThere, $"a sorted set of {_entry.Head.Count} members has no last block");
-        return block;
-    }
-
-    // From where on the first end is that of the block which a place belongs to.
-    private ReadOnlySpan<byte> EndFrom(ReadOnlySpan<byte> place)
-    {
-        if (_least.Length == 0 || place.SequenceCompareTo(_greatest[0]) >= 0) { return ScorePlace.End; }
-        if (place.SequenceCompareTo(_least) < 0) { return _least; }
-        return (byte[])[.. place, 0];
-    }
-
-    private void Load(ReadOnlySpan<byte> place)
-    {
-        if (_end is not null && place.SequenceCompareTo(_begin) >= 0 && place.SequenceCompareTo(_end) < 0) { return; }
-        Flush();
-        ReadOnlySpan<byte> block = BlockFrom(EndFrom(place), out ReadOnlySpan<byte> key);
-        _end = StoreRows.ElementIn(key).ToArray();
         var reader = new ByteReader(block);
-        _count = _storedCount = (long)reader.VarUInt();
-        _places.Clear(mostKept: 64 * 1024);
-        _places.Raw(block[reader.Offset..]);
-        ReadOnlySpan<byte> first = _count > 0 ? reader.Bytes() : place;
-        _begin = (first.SequenceCompareTo(place) < 0 ? first : place).ToArray();
-        _isChanged = false;
+        reader.VarUInt();
+        return block[reader.Offset..];
     }
 
-    // Where the first place begins that is not before one.
-    private int OffsetOf(ReadOnlySpan<byte> place)
+    /// <summary>Returns the first block that ends behind a place, or that has the member of a rank.</summary>
+    /// <param name="place">The place, or <see cref="ScorePlace.End"/> to search by rank.</param>
+    /// <param name="rank">The rank, or <see cref="long.MaxValue"/> to search by place.</param>
+    /// <param name="passed">The members before the block.</param>
+    protected abstract ReadOnlySpan<byte> Find(ReadOnlySpan<byte> place, long rank, out long passed);
+
+    /// <summary>Returns the block of a place, which the next call of <see cref="Reindex"/> is about.</summary>
+    protected abstract ReadOnlySpan<byte> FindForEdit(ReadOnlySpan<byte> place, out ReadOnlySpan<byte> end);
+
+    /// <summary>Updates the index after a block was written or deleted.</summary>
+    /// <param name="end">The block's end.</param>
+    /// <param name="added">The change of the number of members.</param>
+    /// <param name="pieces">
+    /// The blocks that replace it, in order; none if it was deleted. Null if it was neither split nor deleted.
+    /// </param>
+    protected abstract void Reindex(ReadOnlySpan<byte> end, long added, List<(byte[] End, long Count)>? pieces);
+
+    /// <summary>Writes what the key's record keeps of the index.</summary>
+    protected abstract void WriteBody(ByteWriter to);
+
+    /// <summary>Returns a walk that is not positioned yet.</summary>
+    protected abstract IBlockWalk NewWalk();
+
+    /// <summary>Returns the key of one of the set's rows. It is valid until the next call.</summary>
+    protected ReadOnlySpan<byte> RowOf(
+        int kind, scoped ReadOnlySpan<byte> end, scoped ReadOnlySpan<byte> suffix = default)
     {
-        var reader = new ByteReader(_places.Written);
+        StoreRows.Elements(_row, entry.Head.Rows, (byte)kind);
+        _row.Raw(end);
+        _row.Raw(suffix);
+        return _row.Written;
+    }
+
+    /// <summary>Opens the rows of a kind from one end to another, including both.</summary>
+    protected ICursor OpenRows(int kind, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
+    {
+        byte[] lower = RowOf(kind, from).ToArray();
+        return data.Store.OpenCursor(lower, RowOf(kind, to, [0]));
+    }
+
+    // Returns where the first place begins that is not before this one.
+    private static int OffsetOf(ReadOnlySpan<byte> places, ReadOnlySpan<byte> place)
+    {
+        var reader = new ByteReader(places);
         int offset = 0;
         while (reader.Remaining > 0 && reader.Bytes().SequenceCompareTo(place) < 0) { offset = reader.Offset; }
         return offset;
     }
 
-    private void Flush(bool isAppended = false)
-    {
-        if (_end is not { } end || !_isChanged) { return; }
-        _end = null;
-        var cuts = new List<byte[]>();
-        bool isGone = _count == 0 && !end.AsSpan().SequenceEqual(ScorePlace.End);
-        if (isGone) { Delete(0, end); }
-        else { Write(_places.Written, end, isAppended, cuts); }
-        for (int level = 1; level <= Levels; level++)
-        {
-            Count(level, end, _count - _storedCount);
-            if (isGone) { JoinGroup(level, end); }
-            foreach (byte[] cut in cuts) { CutGroup(level, cut); }
-        }
-    }
-
-    // Writes places as a block, or as several if they are too many for one.
-    private void Write(ReadOnlySpan<byte> places, ReadOnlySpan<byte> end, bool isAppended, List<byte[]> cuts)
-    {
-        ReadOnlySpan<byte> before = default;
-        int at = places.Length <= MostBytes ? 0 : CutOf(places, isAppended, out before);
-        if (at > 0)
-        {
-            // An end as short as can be: what it has in common with the place before it, and a byte more.
-            ReadOnlySpan<byte> behind = new ByteReader(places[at..]).Bytes();
-            byte[] cut = behind[..(before.CommonPrefixLength(behind) + 1)].ToArray();
-            Write(places[..at], cut, isAppended: false, cuts);
-            cuts.Add(cut);
-            Write(places[at..], end, isAppended: false, cuts);
-            if (_least.Length == 0 || cut.AsSpan().SequenceCompareTo(_least) < 0) { _least = cut; }
-            if (cut.AsSpan().SequenceCompareTo(_greatest[0]) > 0) { _greatest[0] = cut; }
-            return;
-        }
-
-        long count = 0;
-        for (var reader = new ByteReader(places); reader.Remaining > 0; count++) { reader.Bytes(); }
-        _value.Clear(mostKept: 64 * 1024);
-        _value.VarUInt((ulong)count);
-        _value.Raw(places);
-        Row(0, end);
-        _data.Writer.Put(_row.Written, _value.Written);
-    }
-
-    // Where places are cut in two: in the middle, or before the last one if it was added at the end, as more are to be expected there. 0: there is only one.
-    private static int CutOf(ReadOnlySpan<byte> places, bool isAppended, out ReadOnlySpan<byte> before)
+    // Returns where to split places, or 0 if there is only one. An appended place stays alone, as more will follow it.
+    private static int CutOf(ReadOnlySpan<byte> places, bool isAppended, out ReadOnlySpan<byte> before, out long count)
     {
         var reader = new ByteReader(places);
         int cut = 0;
         before = default;
-        while (isAppended || cut < places.Length / 2)
+        for (count = 0; isAppended || cut < places.Length / 2; count++)
         {
             ReadOnlySpan<byte> place = reader.Bytes();
             if (reader.Remaining == 0) { break; }
@@ -282,144 +184,98 @@ internal sealed class ScoreBlocks
         return cut;
     }
 
-    private void Delete(int level, byte[] end)
+    private Edit Load(ReadOnlySpan<byte> place)
     {
-        Row(level, end);
-        _data.Writer.Delete(_row.Written);
-        if (end.AsSpan().SequenceEqual(_greatest[level]))
+        Edit edit = _edit ??= new(entry);
+        if (edit.IsOpen && place.SequenceCompareTo(edit.Begin.Written) >= 0
+            && place.SequenceCompareTo(edit.End.Written) < 0)
         {
-            using ICursor cursor = OpenRows(level, _least, end);
-            _greatest[level] = cursor.SeekLast() ? StoreRows.ElementIn(cursor.Key).ToArray() : [];
+            return edit;
         }
 
-        if (end.AsSpan().SequenceEqual(_least))
+        Flush();
+        ReadOnlySpan<byte> block = FindForEdit(place, out ReadOnlySpan<byte> end);
+        var reader = new ByteReader(block);
+        edit.Count = edit.StoredCount = (long)reader.VarUInt();
+        edit.Places.Set(block[reader.Offset..]);
+        ReadOnlySpan<byte> first = edit.Count > 0 ? reader.Bytes() : place;
+        edit.Begin.Set(first.SequenceCompareTo(place) < 0 ? first : place);
+        edit.End.Set(end);
+        edit.IsOpen = true;
+        return edit;
+    }
+
+    private void Flush(bool isAppended = false)
+    {
+        if (_edit is not { IsOpen: true } edit) { return; }
+        edit.IsOpen = false;
+        ReadOnlySpan<byte> end = edit.End.Written;
+        List<(byte[] End, long Count)>? pieces = null;
+        if (edit.Count == 0 && !end.SequenceEqual(ScorePlace.End))
         {
-            using ICursor cursor = OpenRows(0, _least, _greatest[0]);
-            _least = cursor.SeekFirst() ? StoreRows.ElementIn(cursor.Key).ToArray() : [];
+            data.Writer.Delete(RowOf(BlockKind, end));
+            pieces = [];
         }
+        else if (edit.Places.Length <= MaxBytes) { PutBlock(end, edit.Count, edit.Places.Written); }
+        else { Split(end, edit.Count, edit.Places.Written, isAppended, pieces = []); }
+
+        Reindex(end, edit.Count - edit.StoredCount, pieces);
     }
 
-    // Counts members in the group that a block is in, if it is in one.
-    private void Count(int level, ReadOnlySpan<byte> end, long added)
+    private void Split(
+        ReadOnlySpan<byte> end, long count, ReadOnlySpan<byte> places, bool isAppended, List<(byte[], long)> pieces)
     {
-        if (added == 0 || end.SequenceCompareTo(_greatest[level]) > 0) { return; }
-        Row(level, end);
-        bool isThere = _data.Store.TryGetFirst(_row.Written[..StoreRows.ElementPrefixBytes], _row.Written, out ReadOnlySpan<byte> group, out ReadOnlySpan<byte> value);
-        Invariant.Holds(isThere, $"the greatest group of level {level} is not there");
-        PutCount(level, StoreRows.ElementIn(group), CountIn(value) + added);
-    }
-
-    private void PutCount(int level, ReadOnlySpan<byte> end, long count)
-    {
-        Row(level, end);
-        _value.Clear();
-        _value.VarUInt((ulong)count);
-        _data.Writer.Put(_row.Written, _value.Written);
-    }
-
-    // A new end may be that of a group too: it takes over the members before it.
-    private void CutGroup(int level, byte[] end)
-    {
-        if (LevelOf(end) < level) { return; }
-        long count = 0;
-        using (ICursor cursor = OpenRows(level - 1, _least, end))
+        if (places.Length <= MaxBytes
+            || CutOf(places, isAppended, out ReadOnlySpan<byte> before, out long first) is not (> 0 and int at))
         {
-            bool isValid = cursor.SeekLast();
-            do { count += CountIn(cursor.Value); }
-            while (cursor.Previous() && LevelOf(StoreRows.ElementIn(cursor.Key)) < level);
-            Invariant.Holds(isValid, $"a new block of level {level} is not there");
-        }
-
-        Count(level, end, -count);
-        PutCount(level, end, count);
-        if (end.AsSpan().SequenceCompareTo(_greatest[level]) > 0) { _greatest[level] = end; }
-    }
-
-    private void JoinGroup(int level, byte[] end)
-    {
-        if (LevelOf(end) < level) { return; }
-        Row(level, end);
-        bool isThere = _data.Store.TryGet(_row.Written, out ReadOnlySpan<byte> value);
-        Invariant.Holds(isThere, $"a group of level {level} is not there");
-        long count = CountIn(value);
-        Delete(level, end);
-        Count(level, end, count);
-    }
-
-    private static long CountIn(ReadOnlySpan<byte> value) => (long)new ByteReader(value).VarUInt();
-
-    // Of how many levels of groups this is an end.
-    private int LevelOf(ReadOnlySpan<byte> end) => Math.Min(
-        Levels, BitOperations.TrailingZeroCount(StoreRows.HashOf(end, _secret ?? _entry.Shard.Secret)) / LevelBits);
-
-    private void Row(int level, ReadOnlySpan<byte> end)
-    {
-        StoreRows.Elements(_row, _entry.Head.Rows, (byte)(BlockKind + level));
-        _row.Raw(end);
-    }
-
-    // Rows whose ends are from one to another, with both.
-    private ICursor OpenRows(int level, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
-    {
-        Row(level, from);
-        byte[] lower = _row.ToArray();
-        Row(level, to);
-        _row.U8(0);
-        return _data.Store.OpenCursor(lower, _row.Written);
-    }
-
-    /// <summary>Goes from block to block.</summary>
-    internal sealed class Walk : IDisposable
-    {
-        private readonly ScoreBlocks _blocks;
-        private readonly ICursor _cursor;
-
-        /// <summary>Stands nowhere yet.</summary>
-        public Walk(ScoreBlocks blocks)
-        {
-            _blocks = blocks;
-            _cursor = blocks.OpenRows(0, default, ScorePlace.End);
+            PutBlock(end, count, places);
+            pieces.Add((end.ToArray(), count));
+            return;
         }
 
-        /// <summary>The places in the block, each with its length.</summary>
-        public ReadOnlySpan<byte> Places
-        {
-            get
-            {
-                var reader = new ByteReader(_cursor.Value);
-                reader.VarUInt();
-                return _cursor.Value[reader.Offset..];
-            }
-        }
-
-        private ReadOnlySpan<byte> End => StoreRows.ElementIn(_cursor.Key);
-
-        /// <summary>Moves to the block that a place belongs to.</summary>
-        public void Seek(ReadOnlySpan<byte> place) => MoveTo(_blocks.EndFrom(place));
-
-        /// <summary>Moves to the next one. False at the end.</summary>
-        public bool Next()
-        {
-            if (End.SequenceEqual(ScorePlace.End)) { return false; }
-            return End.SequenceEqual(_blocks._greatest[0]) ? MoveTo(ScorePlace.End) : _cursor.Next();
-        }
-
-        /// <summary>Moves to the one before. False at the beginning.</summary>
-        public bool Previous()
-        {
-            if (_blocks._least.Length == 0 || End.SequenceEqual(_blocks._least)) { return false; }
-            return End.SequenceEqual(ScorePlace.End) ? MoveTo(_blocks._greatest[0]) : _cursor.Previous();
-        }
-
-        /// <inheritdoc/>
-        public void Dispose() => _cursor.Dispose();
-
-        private bool MoveTo(ReadOnlySpan<byte> end)
-        {
-            _blocks.Row(0, end);
-            bool isThere = _cursor.Seek(_blocks._row.Written);
-            Invariant.Holds(isThere, $"a sorted set of {_blocks._entry.Head.Count} members has no last block");
-            return true;
-        }
+        // The shortest end is the common prefix of the two places, and one more byte.
+        ReadOnlySpan<byte> behind = new ByteReader(places[at..]).Bytes();
+        Split(behind[..(before.CommonPrefixLength(behind) + 1)], first, places[..at], isAppended: false, pieces);
+        Split(end, count - first, places[at..], isAppended: false, pieces);
     }
+
+    private void PutBlock(ReadOnlySpan<byte> end, long count, ReadOnlySpan<byte> places)
+    {
+        Value.Clear();
+        Value.VarUInt((ulong)count);
+        Value.Raw(places);
+        data.Writer.Put(RowOf(BlockKind, end), Value.Written);
+    }
+
+    // The block that is being changed. The places from Begin to before End belong to it.
+    private sealed class Edit(Entry entry)
+    {
+        public ByteWriter Places { get; } = entry.TakeBuffer();
+
+        public ByteWriter Begin { get; } = entry.TakeBuffer();
+
+        public ByteWriter End { get; } = entry.TakeBuffer();
+
+        public long Count { get; set; }
+
+        public long StoredCount { get; set; }
+
+        public bool IsOpen { get; set; }
+    }
+}
+
+/// <summary>Goes through the blocks of a sorted set in one direction.</summary>
+internal interface IBlockWalk : IDisposable
+{
+    /// <summary>The places in the current block, each with its length.</summary>
+    ReadOnlySpan<byte> Places { get; }
+
+    /// <summary>Moves to the block that a place belongs to. It is the first call.</summary>
+    void Seek(ReadOnlySpan<byte> place);
+
+    /// <summary>Moves to the next block. Returns false at the end.</summary>
+    bool Next();
+
+    /// <summary>Moves to the previous block. Returns false at the beginning.</summary>
+    bool Previous();
 }

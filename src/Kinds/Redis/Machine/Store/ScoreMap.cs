@@ -9,10 +9,12 @@ namespace Quorate.Redis.Machine;
 /// </summary>
 internal sealed class ScoreMap
 {
+    private const int MaxStackMembers = 64;
+
     private readonly Dataset _data;
-    private readonly ByteWriter _place = new(64);
+    private ByteWriter? _place;
     private ScoreBlocks? _blocks; // Null: not asked for yet.
-    private byte[]? _sorted; // The places of a small one, each with its length; null: not asked for since the last change.
+    private ByteWriter? _sorted; // The places of a small set, each with its length. Each change clears it.
 
     /// <param name="data">Where the key lies.</param>
     /// <param name="entry">The key: a sorted set, or not there.</param>
@@ -39,7 +41,9 @@ internal sealed class ScoreMap
     public RedisBudgets Budgets => _data.Budgets;
 
     // Of a large one.
-    private ScoreBlocks Blocks => _blocks ??= Map.Entry.Stored.Rows == Map.Entry.Head.Rows ? new ScoreBlocks(_data, Map.Entry, Map.Entry.Body) : new ScoreBlocks(_data, Map.Entry);
+    private ScoreBlocks Blocks => _blocks ??= Map.Entry.Stored.Rows == Map.Entry.Head.Rows
+        ? ScoreBlocks.Open(_data, Map.Entry, Map.Entry.Body)
+        : ScoreBlocks.Create(_data, Map.Entry);
 
     /// <summary>The score that is stored as a field's value. Members of plain sets have none, and count 1.</summary>
     public static double ScoreOf(ReadOnlySpan<byte> value) => value.IsEmpty ? 1 : BinaryPrimitives.ReadDoubleLittleEndian(value);
@@ -54,10 +58,12 @@ internal sealed class ScoreMap
 
     /// <summary>Gives a member a score.</summary>
     /// <returns>True if it is new.</returns>
-    public bool Put(ReadOnlySpan<byte> member, double score)
+    public bool Put(ReadOnlySpan<byte> member, double score) => Put(member, score, TryGet(member, out double old), old);
+
+    /// <summary>The same, with the results of <see cref="TryGet"/>.</summary>
+    public bool Put(ReadOnlySpan<byte> member, double score, bool isThere, double old)
     {
         score += 0.0; // There is only one zero.
-        bool isThere = TryGet(member, out double old);
         if (isThere && old == score) { return false; }
         bool hadBlocks = Map.HasRows;
         if (isThere && hadBlocks) { Blocks.Remove(Place(old, member)); }
@@ -65,7 +71,7 @@ internal sealed class ScoreMap
         BinaryPrimitives.WriteDoubleLittleEndian(value, score);
         Map.Put(member, value, isKnown: isThere);
         if (hadBlocks) { Blocks.Add(Place(score, member)); }
-        _sorted = null;
+        _sorted?.Clear();
         return !isThere;
     }
 
@@ -91,7 +97,7 @@ internal sealed class ScoreMap
         if (!TryGet(member, out double score)) { return false; }
         if (Map.HasRows) { Blocks.Remove(Place(score, member)); }
         Map.Remove(member);
-        _sorted = null;
+        _sorted?.Clear();
         return true;
     }
 
@@ -103,8 +109,12 @@ internal sealed class ScoreMap
     {
         if (Map.HasRows) { return Blocks.Rank(place); }
         long rank = 0;
-        var reader = new ByteReader(Sorted());
-        while (reader.Remaining > 0 && reader.Bytes().SequenceCompareTo(place) < 0) { rank++; }
+        for (var reader = new ByteReader(Map.Inline); reader.Remaining > 0;)
+        {
+            ReadOnlySpan<byte> member = reader.Bytes();
+            if (ScorePlace.IsBefore(ScoreOf(reader.Bytes()), member, place)) { rank++; }
+        }
+
         return rank;
     }
 
@@ -115,7 +125,7 @@ internal sealed class ScoreMap
     public byte[] PlaceAt(long rank)
     {
         if (Map.HasRows) { return Blocks.PlaceAt(rank); }
-        var reader = new ByteReader(Sorted());
+        var reader = new ByteReader(Sorted().Written);
         for (; rank > 0; rank--) { reader.Bytes(); }
         return reader.Bytes().ToArray();
     }
@@ -126,29 +136,41 @@ internal sealed class ScoreMap
 
     private ReadOnlySpan<byte> Place(double score, ReadOnlySpan<byte> member)
     {
-        _place.Clear();
+        (_place ??= Map.Entry.TakeBuffer()).Clear();
         ScorePlace.Write(_place, score, member);
         return _place.Written;
     }
 
-    private byte[] Sorted()
+    // An insertion sort suffices, because the key's record holds only some dozens of members.
+    private ByteWriter Sorted()
     {
-        if (_sorted is not null) { return _sorted; }
-        var places = new List<byte[]>();
-        var place = new ByteWriter(64);
-        using (FieldMap.Walk walk = Map.All())
+        ByteWriter sorted = _sorted ??= Map.Entry.TakeBuffer();
+        if (sorted.Length > 0) { return sorted; }
+        ReadOnlySpan<byte> body = Map.Inline;
+        Span<(double Score, Range Member)> members =
+            Count <= MaxStackMembers ? stackalloc (double, Range)[(int)Count] : new (double, Range)[Count];
+        var reader = new ByteReader(body);
+        for (int count = 0; count < members.Length; count++)
         {
-            while (walk.Next())
+            ReadOnlySpan<byte> member = reader.Bytes();
+            Range range = (reader.Offset - member.Length)..reader.Offset;
+            double score = ScoreOf(reader.Bytes());
+            int at = count;
+            for (; at > 0 && members[at - 1].Score >= score; at--)
             {
-                place.Clear();
-                ScorePlace.Write(place, ScoreOf(walk.Value), walk.Field);
-                places.Add(place.ToArray());
+                if (members[at - 1].Score == score && Row.IsBefore(body[members[at - 1].Member], member)) { break; }
+                members[at] = members[at - 1];
             }
+
+            members[at] = (score, range);
         }
 
-        places.Sort(static (left, right) => left.AsSpan().SequenceCompareTo(right));
-        var sorted = new ByteWriter();
-        foreach (byte[] one in places) { sorted.Bytes(one); }
-        return _sorted = sorted.ToArray();
+        foreach ((double score, Range member) in members)
+        {
+            sorted.VarUInt((ulong)(ScorePlace.ScoreBytes + body[member].Length));
+            ScorePlace.Write(sorted, score, body[member]);
+        }
+
+        return sorted;
     }
 }

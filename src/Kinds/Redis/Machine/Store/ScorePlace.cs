@@ -9,7 +9,8 @@ internal static class ScorePlace
     /// <summary>Behind all members.</summary>
     public static readonly byte[] End = [0xFF, 0xFF]; // Infinity begins with FF F0.
 
-    private const int ScoreBytes = 8;
+    /// <summary>The length of a score.</summary>
+    public const int ScoreBytes = 8;
 
     /// <summary>Writes it.</summary>
     public static void Write(ByteWriter to, double score, ReadOnlySpan<byte> member)
@@ -24,6 +25,14 @@ internal static class ScorePlace
         byte[] place = new byte[ScoreBytes];
         BinaryPrimitives.WriteUInt64BigEndian(place, Sortable(score) + (isBehind ? 1UL : 0));
         return place;
+    }
+
+    /// <summary>True if a member lies before a place, which may also be empty or <see cref="End"/>.</summary>
+    public static bool IsBefore(double score, ReadOnlySpan<byte> member, ReadOnlySpan<byte> place)
+    {
+        if (place.Length < ScoreBytes) { return !place.IsEmpty; }
+        (ulong own, ulong other) = (Sortable(score), BinaryPrimitives.ReadUInt64BigEndian(place));
+        return own < other || (own == other && Row.IsBefore(member, MemberOf(place)));
     }
 
     /// <summary>The score.</summary>

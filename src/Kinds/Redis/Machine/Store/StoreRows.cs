@@ -182,7 +182,8 @@ internal static class StoreRows
     public static int FilterPrefixLength(ReadOnlySpan<byte> row) => row.Length < ElementPrefixBytes || row[0] != 0x02 ? row.Length : row[PrefixBytes - 1] switch
     {
         AgendaKind => PrefixBytes,
-        ElementKind when KindIn(row) is HashFields.EndKind or (>= ScoreBlocks.BlockKind and <= ScoreBlocks.LastKind) => ElementPrefixBytes,
+        ElementKind when KindIn(row) is HashFields.EndKind or (>= ScoreBlocks.BlockKind and <= ScoreGroups.LastKind) =>
+            ElementPrefixBytes,
         _ => row.Length,
     };
 

@@ -1,0 +1,42 @@
+using System.Runtime.CompilerServices;
+
+namespace Quorate.Storage.Engine;
+
+/// <summary>
+/// A write-through cache that maps keys to their newest nodes in a memtable. It has one slot for each hash value. One
+/// thread writes, and any thread reads without a lock.
+/// </summary>
+/// <remarks>
+/// Every write replaces the node in its key's slot, so a slot never holds an outdated version. Nothing has to be
+/// invalidated, and the slots are freed with their memtable.
+/// </remarks>
+internal sealed unsafe class RecentNodes
+{
+    private readonly nint* _slots;
+
+    /// <param name="table">Provides the memory.</param>
+    /// <param name="slots">A power of two.</param>
+    public RecentNodes(MemTable table, int slots)
+    {
+        Slots = slots;
+        _slots = (nint*)table.Allocate(slots * sizeof(nint));
+        new Span<nint>(_slots, slots).Clear();
+    }
+
+    public int Slots { get; }
+
+    /// <summary>Takes the newest version of a key.</summary>
+    public void Set(byte* node) => Published.Write(SlotOf(MemTable.Key(node)), node);
+
+    /// <summary>Returns the newest version of a key, or null if it is unknown or later than the sequence.</summary>
+    public byte* Find(ReadOnlySpan<byte> key, ulong sequence)
+    {
+        byte* node = Published.Read(SlotOf(key));
+        return node != null && MemTable.Sequence(node) <= sequence && MemTable.Key(node).SequenceEqual(key)
+            ? node
+            : null;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private nint* SlotOf(ReadOnlySpan<byte> key) => unchecked(_slots + ((int)BloomFilter.Hash(key) & (Slots - 1)));
+}
