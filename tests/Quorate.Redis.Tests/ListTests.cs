@@ -8,6 +8,19 @@ public sealed class ListTests
 {
     private readonly StructuresHarness _redis = new();
 
+    [Theory]
+    [InlineData("LRANGE l 1 3", "*3 $1 1 $1 2 $1 3")]
+    [InlineData("RPOP l 2", "*2 $3 499 $3 498")]
+    public void A_few_elements_of_a_large_list_need_no_cursor(string command, string reply)
+    {
+        _redis.Do(["RPUSH", "l", .. Enumerable.Range(0, 500).Select(static i => $"{i}")]);
+        int cursors = _redis.Store.Cursors;
+        Assert.Equal(reply, command.StartsWith('L') ? _redis.Read(command) : _redis.Do(command));
+
+        // The undo log of a pop copies the removed range.
+        Assert.Equal(command.StartsWith('L') ? 0 : 1, _redis.Store.Cursors - cursors);
+    }
+
     // Replies as redis-server 7.0.15 gives them.
     [Theory]
     [InlineData("LPUSH l a b c => :3", "RPUSH l d => :4", "LRANGE l 0 -1 => *4 $1 c $1 b $1 a $1 d", "LRANGE l -2 10 => *2 $1 a $1 d", "LRANGE l 3 1 => *0", "LINDEX l -1 => $1 d", "LINDEX l 4 => $-1", "LLEN l => :4", "TYPE l => +list")]

@@ -213,6 +213,20 @@ public sealed class SortedSetTests
         Assert.InRange(_redis.Store.Lookups.Count, 2, 12);
     }
 
+    [Theory]
+    [InlineData("ZRANK z m7")]
+    [InlineData("ZRANGE z 0 9")]
+    public void A_read_of_a_small_set_allocates_nothing_for_each_member(string command)
+    {
+        _redis.Do(["ZADD", "z", .. Enumerable.Range(0, 30).SelectMany(static i => new[] { Text(i), $"m{i}" })]);
+        (StructureReader reader, Arguments words) = (_redis.OpenReader(), StructuresHarness.Words(command.Split(' ')));
+        var reply = new ReplyWriter(new ByteWriter(1024));
+        reader.Run(database: 0, words, reply);
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        reader.Run(database: 0, words, reply);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 2000); // The store copies the record.
+    }
+
     private static (Dataset Data, Entry Entry) NewKey(IStoreWriter store, int level)
     {
         var data = new Dataset(store, StateHead.New(1)) { Level = level };

@@ -9,6 +9,19 @@ public sealed class StreamTests
 {
     private readonly StructuresHarness _redis = new();
 
+    [Theory]
+    [InlineData(FeatureLevel.FifthRelease, 2)]
+    [InlineData(FeatureLevel.Newest, 1)]
+    public void A_read_finds_the_last_entry_without_a_cursor(int level, int cursors)
+    {
+        _redis.Level = level;
+        Steps.Run(_redis, ["XADD s 1 a 1 => $3 1-0", "XADD s 2 a 2 => $3 2-0"]);
+        int before = _redis.Store.Cursors;
+        Assert.Equal("*1 *2 $1 s *1 *2 $3 2-0 *2 $1 a $1 2", _redis.Do("XREAD STREAMS s 1"));
+        Assert.Equal(cursors, _redis.Store.Cursors - before);
+        Steps.Run(_redis, ["XSETID s 9 => +OK", "XREAD STREAMS s 2 => *-1"]);
+    }
+
     // Replies as redis-server 7.0.15 gives them.
     [Theory]
     [InlineData("XADD s 1-1 a 1 a 2 => $3 1-1", "XADD s 1-* b 3 => $3 1-2", "XADD s 5 c 4 => $3 5-0", "XLEN s => :3", "XRANGE s - + COUNT 1 => *1 *2 $3 1-1 *4 $1 a $1 1 $1 a $1 2", "XRANGE s (1-1 1 => *1 *2 $3 1-2 *2 $1 b $1 3", "XREVRANGE s + (1-2 => *1 *2 $3 5-0 *2 $1 c $1 4", "XRANGE s - + COUNT 0 => *-1", "XRANGE none - + => *0", "TYPE s => +stream", "OBJECT ENCODING s => $6 stream")]

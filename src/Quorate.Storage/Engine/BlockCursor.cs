@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
@@ -185,7 +186,15 @@ internal sealed unsafe class BlockCursor
     }
 
     // A varint of at most 31 bits.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private int Number(ref int at)
+    {
+        if (at < _end && _bytes[at] < 0x80) { return _bytes[at++]; }
+        (int value, at) = LongNumber(at);
+        return value;
+    }
+
+    private (int Value, int End) LongNumber(int at)
     {
         uint value = 0;
         for (int shift = 0; shift < 35 && at < _end; shift += 7)
@@ -193,7 +202,7 @@ internal sealed unsafe class BlockCursor
             uint b = _bytes[at++];
             if (shift == 28 && b > 7) { break; }
             value |= (b & 0x7F) << shift;
-            if (b < 0x80) { return (int)value; }
+            if (b < 0x80) { return ((int)value, at); }
         }
 
         throw Damage("a malformed number");

@@ -16,10 +16,16 @@ internal static class BloomFilter
         unchecked
         {
             ulong hash = 0x9E3779B97F4A7C15 ^ ((ulong)prefix.Length * 0xC2B2AE3D27D4EB4F);
+            ReadOnlySpan<byte> whole = prefix;
             while (prefix.Length >= 8)
             {
                 hash = Mix(hash ^ BinaryPrimitives.ReadUInt64LittleEndian(prefix));
                 prefix = prefix[8..];
+            }
+
+            if (whole.Length >= 8 && !prefix.IsEmpty)
+            {
+                return Mix(hash ^ (BinaryPrimitives.ReadUInt64LittleEndian(whole[^8..]) >> (64 - (8 * prefix.Length))));
             }
 
             ulong rest = 0;

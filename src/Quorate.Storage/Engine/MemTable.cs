@@ -12,7 +12,8 @@ namespace Quorate.Storage.Engine;
 /// <remarks>
 /// A node is complete before the pointer to it is published, and it never changes or moves afterwards except for its link;
 /// so a reader sees a whole node or none. Readers follow only versions up to their own sequence number.
-/// Node: header | key | value.
+/// Node: header | key | value. If the writer knew an older version, a pointer to the oldest one that it knew precedes
+/// the header, so that a scan passes all versions of a hot key in one step.
 /// In a large store most look-ups find nothing here, and the index says so only after several misses of the processor's cache. So there is a filter of the keys' prefixes as
 /// in a file, but with one word for all bits of a prefix, and so one miss (Putze, Sanders, Singler, "Cache-, hash- and space-efficient Bloom filters", 2007).
 /// </remarks>
@@ -75,6 +76,9 @@ internal sealed unsafe class MemTable : Shared
     // How often the writer has had to search the index for a key that is here.
     public long Searches { get; private set; }
 
+    // How often a scan has had to search for the end of a key's versions. Threads do not synchronize for it.
+    public long VersionSearches { get; private set; }
+
     // It takes more than an empty one need take.
     public bool IsRoomy => _filter.Length > LeastWords;
 
@@ -117,16 +121,20 @@ internal sealed unsafe class MemTable : Shared
     {
         unchecked
         {
-            byte* node = Allocate(checked(sizeof(Header) + key.Length + value.Length + tail.Length));
+            nint* slot = _recent is { } recent ? recent.SlotOf(key) : null;
+            byte* older = slot == null ? null : RecentNodes.Find(slot, key, sequence);
+            int skip = older == null ? 0 : sizeof(nint);
+            byte* node = Allocate(checked(skip + sizeof(Header) + key.Length + value.Length + tail.Length)) + skip;
+            if (older != null) { ((nint*)node)[-1] = (nint)Oldest(older); }
             var header = (Header*)node;
             header->Sequence = sequence;
-            header->KeyLength = key.Length;
+            header->KeyWord = key.Length | (older == null ? 0 : int.MinValue);
             header->ValueLength = isTombstone ? -1 : value.Length + tail.Length;
             key.CopyTo(new Span<byte>(node + sizeof(Header), key.Length));
             value.CopyTo(new Span<byte>(node + sizeof(Header) + key.Length, value.Length));
             if (!tail.IsEmpty) { tail.CopyTo(new(node + sizeof(Header) + key.Length + value.Length, tail.Length)); }
             _staged[_stagedCount++] = (nint)node;
-            _recent?.Set(node);
+            if (slot != null) { Published.Write(slot, node); }
             Count++;
         }
 
@@ -264,7 +272,7 @@ internal sealed unsafe class MemTable : Shared
 
     // The same without a search; null means that only a search can tell. It finds staged records too.
     public byte* FindRecent(ReadOnlySpan<byte> key, ulong sequence) =>
-        _recent is { } recent ? recent.Find(key, sequence) : null;
+        _recent is { } recent ? RecentNodes.Find(recent.SlotOf(key), key, sequence) : null;
 
     // The newest version of the first key at or after the given one, as of a sequence number; null if there is none.
     public byte* FirstFrom(ReadOnlySpan<byte> key, ulong sequence)
@@ -293,14 +301,15 @@ internal sealed unsafe class MemTable : Shared
     public byte* FirstAfter(byte* node, ulong sequence)
     {
         ReadOnlySpan<byte> key = Key(node);
-        byte* next = Next(node);
+        byte* next = Next(Oldest(node));
 
         // Neighbors in the list lie far apart in memory, so the one after the next is requested early.
         if (Sse.IsSupported && next != null) { Sse.Prefetch0(Next(next)); }
         for (int steps = 0; next != null && Key(next).SequenceEqual(key); steps++)
         {
             // A key that is written again and again has many versions: go round them.
-            next = steps < 4 ? Next(next) : FirstNotBefore(key, 0);
+            if (steps >= 4) { VersionSearches++; }
+            next = steps < 4 ? Next(Oldest(next)) : FirstNotBefore(key, 0);
         }
 
         return next == null || ((Header*)next)->Sequence <= sequence ? next : FirstFrom(Key(next), sequence);
@@ -335,7 +344,7 @@ internal sealed unsafe class MemTable : Shared
             }
         }
 
-        _recent?.Set(node);
+        if (_recent is { } recent) { Published.Write(recent.SlotOf(Key(node)), node); }
     }
 
     private bool HasNewer(byte* node, ReadOnlySpan<byte> upper, ulong after, ulong sequence)
@@ -367,6 +376,9 @@ internal sealed unsafe class MemTable : Shared
     }
 
     private ulong HashOf(byte* node) => BloomFilter.Hash(EngineFiles.FilterPrefix(_prefixLength!, Key(node)));
+
+    // The last version of the node's key that can be reached without a step; perhaps the node itself.
+    private static byte* Oldest(byte* node) => ((Header*)node)->KeyWord < 0 ? (byte*)((nint*)node)[-1] : node;
 
     private static byte* Next(byte* node) => Published.Read(&((Header*)node)->Next);
 
@@ -451,8 +463,10 @@ internal sealed unsafe class MemTable : Shared
     {
         public ulong Sequence;
         public nint Next;
-        public int KeyLength;
+        public int KeyWord; // The key's length. The sign bit says that the pointer to an older version is there.
         public int ValueLength; // -1: the key was deleted.
+
+        public readonly int KeyLength => KeyWord & int.MaxValue;
     }
 }
 

@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace Quorate.Storage.Engine;
 
 /// <summary>
@@ -25,18 +23,15 @@ internal sealed unsafe class RecentNodes
 
     public int Slots { get; }
 
-    /// <summary>Takes the newest version of a key.</summary>
-    public void Set(byte* node) => Published.Write(SlotOf(MemTable.Key(node)), node);
-
     /// <summary>Returns the newest version of a key, or null if it is unknown or later than the sequence.</summary>
-    public byte* Find(ReadOnlySpan<byte> key, ulong sequence)
+    public static byte* Find(nint* slot, ReadOnlySpan<byte> key, ulong sequence)
     {
-        byte* node = Published.Read(SlotOf(key));
+        byte* node = Published.Read(slot);
         return node != null && MemTable.Sequence(node) <= sequence && MemTable.Key(node).SequenceEqual(key)
             ? node
             : null;
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private nint* SlotOf(ReadOnlySpan<byte> key) => unchecked(_slots + ((int)BloomFilter.Hash(key) & (Slots - 1)));
+    /// <summary>Returns the slot of a key. The writer publishes the key's newest node there.</summary>
+    public nint* SlotOf(ReadOnlySpan<byte> key) => unchecked(_slots + ((int)BloomFilter.Hash(key) & (Slots - 1)));
 }

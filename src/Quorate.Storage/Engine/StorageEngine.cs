@@ -262,8 +262,8 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>Steps that cursors and range deletions have taken over deleted rows.</summary>
     internal long SkippedRows => _dead.Skips;
 
-    /// <summary>The owner's searches for keys that the active memtable has.</summary>
-    internal long MemTableSearches => _active.Searches;
+    /// <summary>The searches in the active memtable that <see cref="RecentNodes"/> has not saved.</summary>
+    internal (long Lookups, long Scans) MemTableSearches => (_active.Searches, _active.VersionSearches);
 
     /// <summary>
     /// Called when the owner pauses between two publishes. A full memtable is spilled: it goes to a file that the owner

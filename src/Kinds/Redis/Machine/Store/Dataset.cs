@@ -217,8 +217,8 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
             KeepsRows = Draft is null,
             MaxCopiedBytes = Budgets.UndoCopiedBytes,
         };
-        (_headBefore, _wasHeadChanged, _listener, _madeBefore) =
-            (head.Clone(), IsHeadChanged, Listener, Journal?.Made ?? 0);
+        (_headBefore ??= head.Clone()).Restore(head);
+        (_wasHeadChanged, _listener, _madeBefore) = (IsHeadChanged, Listener, Journal?.Made ?? 0);
         _limitBefore = Limit is { } limit ? (limit, limit.Bytes, limit.Policy, limit.Used) : default;
         Listener = Listener is null || Draft is not null ? Listener : new HeldChanges(Listener);
     }

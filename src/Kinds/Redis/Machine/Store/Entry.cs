@@ -8,7 +8,7 @@ internal sealed class Entry(Dataset data)
     /// <summary>Longest body that is kept.</summary>
     public const int MostKept = 1024; // Larger ones are looked up again rather than copied.
 
-    private const int MaxBuffers = 16;
+    private const int MaxBuffers = 20;
     private const int MaxBufferBytes = 2048;
 
     private List<ByteWriter>? _buffers;

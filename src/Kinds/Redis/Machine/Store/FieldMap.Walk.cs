@@ -41,15 +41,8 @@ internal sealed partial class FieldMap
         }
 
         /// <summary>The field it stands on.</summary>
-        public ReadOnlySpan<byte> Field
-        {
-            get
-            {
-                if (_cursor is null) { return _map._body.Written[_fieldAt]; }
-                StoreRows.HashedElementIn(_cursor.Key, out ReadOnlySpan<byte> element);
-                return element;
-            }
-        }
+        public ReadOnlySpan<byte> Field =>
+            _cursor is null ? _map._body.Written[_fieldAt] : StoreRows.HashedElementIn(_cursor.Key);
 
         /// <summary>Its value.</summary>
         public ReadOnlySpan<byte> Value => _cursor is null ? _map._body.Written[_valueAt] : _cursor.Value;

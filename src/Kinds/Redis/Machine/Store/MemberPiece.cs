@@ -3,9 +3,9 @@ using Quorate.Core;
 namespace Quorate.Redis.Machine;
 
 /// <summary>Some members, kept for the time when no cursor is open and things can be written.</summary>
-internal sealed class MemberPiece(RedisBudgets budgets)
+internal sealed class MemberPiece(RedisBudgets budgets, ByteWriter? buffer = null)
 {
-    private readonly ByteWriter _members = new();
+    private readonly ByteWriter _members = buffer ?? new();
 
     /// <summary>Takes a member. False if that is enough.</summary>
     public bool Add(ReadOnlySpan<byte> member, double score)

@@ -42,21 +42,21 @@ internal readonly record struct ScoreRange(byte[] From, byte[] To, long Most = l
     /// <summary>Sees them a piece at a time, so that things can be written meanwhile; what was seen may be removed.</summary>
     public void VisitInPieces(ScoreMap set, MemberVisitor see)
     {
-        var piece = new MemberPiece(set.Budgets);
+        var piece = new MemberPiece(set.Budgets, set.Map.Entry.TakeBuffer());
+        ByteWriter place = set.Map.Entry.TakeBuffer();
         ScoreRange rest = this;
-        bool isMore = true;
-        while (isMore)
+        while (true)
         {
             long seen = 0;
-            var place = new ByteWriter();
             rest.Visit(set, piece.Add);
-            isMore = piece.Visit((member, score) =>
+            bool isMore = piece.Visit((member, score) =>
             {
                 seen++;
                 place.Clear();
                 ScorePlace.Write(place, score, member);
                 return see(member, score);
             }) is not null;
+            if (!isMore) { return; }
             rest = IsReversed ? rest with { To = place.ToArray(), Most = rest.Most - seen } : rest with { From = [.. place.Written, 0], Most = rest.Most - seen };
         }
     }

@@ -137,6 +137,9 @@ internal static class StoreRows
         return ReadHash(row[ElementPrefixBytes..]);
     }
 
+    /// <summary>The element in a row of <see cref="Element"/>.</summary>
+    public static ReadOnlySpan<byte> HashedElementIn(ReadOnlySpan<byte> row) => row[(ElementPrefixBytes + HashBytes)..];
+
     /// <summary>A row of the agenda. Time 0: where it begins.</summary>
     public static void Agenda(ByteWriter to, int slot, long time, uint database, ulong hash, ReadOnlySpan<byte> key)
     {

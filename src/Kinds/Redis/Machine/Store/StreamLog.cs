@@ -19,8 +19,8 @@ internal sealed class StreamLog
 
     private readonly Dataset _data;
     private readonly Entry _entry;
-    private readonly ByteWriter _row = new(48);
-    private readonly ByteWriter _value = new(128);
+    private readonly ByteWriter _row;
+    private readonly ByteWriter _value;
 
     /// <param name="data">Where the key lies.</param>
     /// <param name="entry">The key: a stream, or not there.</param>
@@ -28,6 +28,7 @@ internal sealed class StreamLog
     {
         _data = data;
         _entry = entry;
+        (_row, _value) = (entry.TakeBuffer(), entry.TakeBuffer());
         if (!entry.IsThere) { return; }
         var reader = new ByteReader(entry.Body);
         Last = StreamId.Read(ref reader);
@@ -56,7 +57,9 @@ internal sealed class StreamLog
     public StreamId First { get; private set; }
 
     /// <summary>The id of the last entry that is there; 0-0 if there is none.</summary>
-    public StreamId LastEntry => Count == 0 ? default : IdAt(Count - 1);
+    /// <remarks>Older entries always use a cursor, because its rows count toward the limit of a script.</remarks>
+    public StreamId LastEntry =>
+        Count == 0 ? default : _data.Level >= FeatureLevel.SixthRelease && Has(Last) ? Last : IdAt(Count - 1);
 
     /// <summary>The greatest id that XDEL removed.</summary>
     public StreamId LastDeleted { get; set; }

@@ -14,13 +14,14 @@ internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory?
     private const int RowOverhead = 48;
     private const int ObjectOverhead = 56; // What a row really costs beyond that.
     private const int EventOverhead = 160; // Of an event that waits for the commit.
+    private const int MaxSearchedChanges = 8;
 
     private readonly List<(byte[] Key, byte[]? Old)> _changes = [];
-    private readonly HashSet<byte[]> _changed = new(new RowComparer(head.Secret));
-    private readonly HashSet<ulong> _created = []; // The numbers of new collections, whose rows need no copies.
     private readonly ulong _firstNew = head.NextRows;
     private readonly List<(byte[] Lower, byte[] Upper)> _later = [];
     private readonly DeferredDeletes _deferred = new(store);
+    private HashSet<byte[]>? _changed; // The keys of the changes, once there are many.
+    private SortedSet<ulong>? _created; // The numbers of new collections, whose rows need no copies.
     private long? _scriptBytes; // Null while no script runs.
     private long _heldBytes;
 
@@ -48,11 +49,10 @@ internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory?
             return;
         }
 
-        byte[] copy = ByteArrays.Copy(value); // It may be memory of the store.
         Note(key.ToArray());
-        _scriptBytes += copy.Length; // The memory for it is given back only when the script is done.
+        _scriptBytes += value.Length; // The memory for it is given back only when the script is done.
         _deferred.Reveal(key);
-        store.Put(key, copy);
+        store.Put(key, value);
     }
 
     /// <inheritdoc/>
@@ -136,7 +136,7 @@ internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory?
         }
 
         (ByteWriter lower, ByteWriter upper) = (new(16), new(16));
-        foreach (ulong rows in _created.Order())
+        foreach (ulong rows in _created ?? [])
         {
             StoreRows.Elements(lower, rows, 0);
             StoreRows.Elements(upper, rows + 1, 0);
@@ -160,7 +160,7 @@ internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory?
     {
         if (memory is null || StoreRows.RowsIn(row) is not { } rows) { return false; }
         if (StateHead.SerialOfRows(rows) < _firstNew) { return false; }
-        if (_created.Add(rows)) { Hold(RowOverhead); }
+        if ((_created ??= []).Add(rows)) { Hold(RowOverhead); }
         return true;
     }
 
@@ -183,9 +183,26 @@ internal sealed class UndoLog(IStoreWriter store, StateHead head, CommandMemory?
     {
         long bytes = key.Length + old.Length + RowOverhead;
         NoteScriptBytes(bytes);
-        if (!_changed.Add(key)) { return; }
+        if (!IsFirstChange(key)) { return; }
         Hold(bytes);
         _changes.Add((key, exists ? old.ToArray() : null));
+    }
+
+    // Most scopes change a few rows, which are compared faster than they are hashed.
+    private bool IsFirstChange(byte[] key)
+    {
+        if (_changes.Count > MaxSearchedChanges)
+        {
+            _changed ??= new(_changes.Select(static change => change.Key), new RowComparer(head.Secret));
+            return _changed.Add(key);
+        }
+
+        foreach ((byte[] changed, _) in _changes)
+        {
+            if (key.AsSpan().SequenceEqual(changed)) { return false; }
+        }
+
+        return true;
     }
 
     private void Defer(byte[] lower, byte[] upper)
