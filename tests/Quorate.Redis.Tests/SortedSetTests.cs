@@ -227,6 +227,35 @@ public sealed class SortedSetTests
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 2000); // The store copies the record.
     }
 
+    // The expected figures are those of release 5, whose members apply the same entries during an upgrade.
+    [Fact]
+    public void Older_entries_read_and_write_the_same_rows_as_before()
+    {
+        (var random, var store) = (new Prng(1), new CountingStore());
+        (Dataset data, Entry entry) = NewKey(store, FeatureLevel.FifthRelease);
+        var blocks = ScoreBlocks.Create(data, entry);
+        var members = new List<byte[]>();
+        for (int step = 0; step < 6000; step++)
+        {
+            if (members.Count == 0 || random.Chance(step < 3000 ? 9 : 1, 10))
+            {
+                members.Add([.. Place((random.Below(100) * 10_000) + step), .. new byte[random.Below(700)]]);
+                blocks.Add(members[^1]);
+            }
+            else
+            {
+                int at = random.Below(members.Count);
+                blocks.Remove(members[at]);
+                members.RemoveAt(at);
+            }
+
+            if (step % 3 == 0) { blocks = ScoreBlocks.Open(data, entry, blocks.Save().ToArray()); }
+            if (step % 50 == 0 && members.Count > 0) { blocks.Rank(blocks.PlaceAt(random.Below(members.Count))); }
+        }
+
+        Assert.Equal((27_861, 2_620_745), (store.RowsRead, store.BytesWritten));
+    }
+
     private static (Dataset Data, Entry Entry) NewKey(IStoreWriter store, int level)
     {
         var data = new Dataset(store, StateHead.New(1)) { Level = level };
