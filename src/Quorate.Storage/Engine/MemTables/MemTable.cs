@@ -1,5 +1,7 @@
+using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
 
 namespace Quorate.Storage.Engine;
 
@@ -10,6 +12,8 @@ namespace Quorate.Storage.Engine;
 /// <remarks>
 /// A node (header | key | value) is complete before its pointer is published. It never moves, and only its link
 /// changes, so a reader sees a whole node or none. Readers ignore versions above their own sequence number.
+/// If the writer knew older versions, a pointer to the oldest of them precedes the header, so that a scan passes all
+/// versions of a hot key in one step.
 /// In a large store most lookups find nothing here, which costs several CPU cache misses in the index. A Bloom filter
 /// of key prefixes therefore comes first. It keeps all bits of a prefix in one word, so it costs one miss (Putze,
 /// Sanders, Singler, "Cache-, hash- and space-efficient Bloom filters", 2007).
@@ -23,6 +27,9 @@ internal sealed unsafe class MemTable : Shared
     private const int MinWords = 8;
     private const int FilterGrowth = 4;
     private const int KeysPerWord = 8; // The filter grows at this load, at which 5 % are false positives.
+    private const int MinRecentSlots = 16;
+    private const int MaxRecentSlots = 128 * 1024;
+    private const int RecordsPerSearch = 16; // With fewer of the writer's searches, RecentNodes would not pay.
 
     private readonly List<nint> _slabs = [];
     private readonly nint[] _staged = new nint[MaxStaged]; // Complete nodes that are not in the list yet.
@@ -35,6 +42,8 @@ internal sealed unsafe class MemTable : Shared
     private readonly FilterPrefixLength? _prefixLength;
     private ulong[] _filter; // A reader may keep using a replaced filter, which has all keys that it can see.
     private DeletedRanges? _deleted;
+    private volatile RecentNodes? _recent;
+    private long _earlierSearches; // Those before _recent was last replaced.
 
     /// <param name="prefixLength">Selects the key prefix for the Bloom filter; null for no filter.</param>
     /// <param name="expected">
@@ -66,6 +75,12 @@ internal sealed unsafe class MemTable : Shared
 
     /// <inheritdoc cref="MemIndex.Descents"/>
     public long Descents => _index.Descents;
+
+    // How often the writer has had to search the index for a key that is here.
+    public long Searches { get; private set; }
+
+    // How often a scan has had to search for the end of a key's versions. Threads do not synchronize for it.
+    public long VersionSearches { get; private set; }
 
     // True if the filter is larger than an empty memtable needs.
     public bool HasLargeFilter => _filter.Length > MinWords;
@@ -109,15 +124,20 @@ internal sealed unsafe class MemTable : Shared
     {
         unchecked
         {
-            byte* node = Allocate(checked(sizeof(Header) + key.Length + value.Length + tail.Length));
+            nint* slot = _recent is { } recent ? recent.SlotOf(key) : null;
+            byte* older = slot == null ? null : RecentNodes.Find(slot, key, sequence);
+            int skip = older == null ? 0 : sizeof(nint);
+            byte* node = Allocate(checked(skip + sizeof(Header) + key.Length + value.Length + tail.Length)) + skip;
+            if (older != null) { ((nint*)node)[-1] = (nint)Oldest(older); }
             var header = (Header*)node;
             header->Sequence = sequence;
-            header->KeyLength = key.Length;
+            header->KeyWord = key.Length | (older == null ? 0 : int.MinValue);
             header->ValueLength = isTombstone ? -1 : value.Length + tail.Length;
             key.CopyTo(new Span<byte>(node + sizeof(Header), key.Length));
             value.CopyTo(new Span<byte>(node + sizeof(Header) + key.Length, value.Length));
             if (!tail.IsEmpty) { tail.CopyTo(new(node + sizeof(Header) + key.Length + value.Length, tail.Length)); }
             _staged[_stagedCount++] = (nint)node;
+            if (slot != null) { Published.Write(slot, node); }
             Count++;
         }
 
@@ -242,6 +262,22 @@ internal sealed unsafe class MemTable : Shared
         return filter.Length == 0 || (filter[WordOf(hash, filter.Length)] & bits) == bits;
     }
 
+    // The newest version of a key as of a sequence number, or null. The hash is that of MayContain.
+    public byte* Find(ReadOnlySpan<byte> key, ulong hash, ulong sequence, bool isWriter)
+    {
+        if (!MayContain(hash)) { return null; }
+        byte* node = FindRecent(key, sequence);
+        if (node != null) { return node; }
+        node = FirstFrom(key, sequence);
+        if (node == null || !Key(node).SequenceEqual(key)) { return null; }
+        if (isWriter) { NoteSearch(node); }
+        return node;
+    }
+
+    // The same without a search; null means that only a search can tell. It finds staged records too.
+    public byte* FindRecent(ReadOnlySpan<byte> key, ulong sequence) =>
+        _recent is { } recent ? RecentNodes.Find(recent.SlotOf(key), key, sequence) : null;
+
     // The newest version of the first key at or after the given one, as of a sequence number; null if there is none.
     public byte* FirstFrom(ReadOnlySpan<byte> key, ulong sequence)
     {
@@ -269,11 +305,15 @@ internal sealed unsafe class MemTable : Shared
     public byte* FirstAfter(byte* node, ulong sequence)
     {
         ReadOnlySpan<byte> key = Key(node);
-        byte* next = Next(node);
+        byte* next = Next(Oldest(node));
+
+        // Neighbors in the list lie far apart in memory, so the one after the next is requested early.
+        if (Sse.IsSupported && next != null) { Sse.Prefetch0(Next(next)); }
         for (int steps = 0; next != null && Key(next).SequenceEqual(key); steps++)
         {
             // A frequently written key has many versions, so seek past them after a few steps.
-            next = steps < 4 ? Next(next) : FirstNotBefore(key, 0);
+            if (steps >= 4) { VersionSearches++; }
+            next = steps < 4 ? Next(Oldest(next)) : FirstNotBefore(key, 0);
         }
 
         return next == null || ((Header*)next)->Sequence <= sequence ? next : FirstFrom(Key(next), sequence);
@@ -295,6 +335,21 @@ internal sealed unsafe class MemTable : Shared
 
     // Three bits, which the low bits of the hash choose; the high ones choose the word.
     private static ulong BitsOf(ulong hash) => unchecked((1UL << (int)(hash & 63)) | (1UL << (int)((hash >> 6) & 63)) | (1UL << (int)((hash >> 12) & 63)));
+
+    // The cache begins, and grows, when the writer often has to search for rows that it has written.
+    private void NoteSearch(byte* node)
+    {
+        if ((++Searches - _earlierSearches) * RecordsPerSearch > Count)
+        {
+            int slots = Math.Min(MaxRecentSlots, 1 << BitOperations.Log2((uint)Count));
+            if (slots > (_recent?.Slots ?? MinRecentSlots / 2))
+            {
+                (_recent, _earlierSearches) = (new(this, slots), Searches);
+            }
+        }
+
+        if (_recent is { } recent) { Published.Write(recent.SlotOf(Key(node)), node); }
+    }
 
     private bool HasNewer(byte* node, ReadOnlySpan<byte> upper, ulong after, ulong sequence)
     {
@@ -325,6 +380,9 @@ internal sealed unsafe class MemTable : Shared
     }
 
     private ulong HashOf(byte* node) => BloomFilter.Hash(EngineFiles.FilterPrefix(_prefixLength!, Key(node)));
+
+    // The last version of the node's key that can be reached without a step; perhaps the node itself.
+    private static byte* Oldest(byte* node) => ((Header*)node)->KeyWord < 0 ? (byte*)((nint*)node)[-1] : node;
 
     private static byte* Next(byte* node) => Published.Read(&((Header*)node)->Next);
 
@@ -412,8 +470,10 @@ internal sealed unsafe class MemTable : Shared
     {
         public ulong Sequence;
         public nint Next;
-        public int KeyLength;
+        public int KeyWord; // The key's length. The sign bit says that the pointer to an older version is there.
         public int ValueLength; // -1 for a tombstone.
+
+        public readonly int KeyLength => KeyWord & int.MaxValue;
     }
 }
 

@@ -12,10 +12,11 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
 {
     // The newest source with deleted ranges, or -1.
     private readonly int _hiding = Array.FindIndex(sources, static source => source.HidesOlder);
-    private readonly Core.ByteWriter _key = new();
+    private ByteWriter? _key;
     private int _current = -1;
     private int _second = -1; // The source whose key comes next after the current source's, or -1.
     private bool _isForward = true;
+    private bool _isAlone; // True if it is known that no other source has the current key.
 
     public override bool IsValid => _current >= 0;
 
@@ -35,6 +36,9 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
 
     // True if the current record comes from the last source, so no other source has its key.
     public bool IsInOldest => _current == sources.Length - 1;
+
+    // False if no newer source has deleted ranges, so that no range can hide the current record.
+    public bool MayBeHidden => _hiding >= 0 && _current > _hiding;
 
     public override void SeekFirst()
     {
@@ -134,7 +138,7 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
 
     private ReadOnlySpan<byte> CopyKey()
     {
-        _key.Clear();
+        (_key ??= new()).Clear();
         _key.Raw(Key);
         return _key.Written;
     }
@@ -145,10 +149,10 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
     {
         SourceCursor current = sources[_current];
         ReadOnlySpan<byte> second = _second < 0 ? default : sources[_second].Key;
-        if (_second >= 0 && second.SequenceEqual(current.Key)) { return false; }
+        if (!_isAlone && _second >= 0 && second.SequenceEqual(current.Key)) { return false; }
         current.Next();
-        bool isNearest = current.IsValid && (_second < 0 || current.Key.SequenceCompareTo(second) < 0);
-        if (!isNearest || (!showsHidden && PassesHidden())) { Choose(); }
+        _isAlone = current.IsValid && (_second < 0 || current.Key.SequenceCompareTo(second) < 0);
+        if (!_isAlone || (!showsHidden && PassesHidden())) { Choose(); }
         return true;
     }
 
@@ -158,7 +162,7 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
         while (!showsHidden && PassesHidden());
     }
 
-    private bool PassesHidden() => _hiding >= 0 && _current > _hiding && PassDeleted(sources[_current]);
+    private bool PassesHidden() => MayBeHidden && PassDeleted(sources[_current]);
 
     private bool PassDeleted(SourceCursor source)
     {
@@ -172,7 +176,7 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
 
     private void ChooseNearest()
     {
-        (_current, _second) = (-1, -1);
+        (_current, _second, _isAlone) = (-1, -1, false);
         for (int i = 0; i < sources.Length; i++)
         {
             if (!sources[i].IsValid || !IsNearer(i, _second)) { continue; }

@@ -11,7 +11,7 @@ namespace Quorate.Storage.Engine;
 /// A returned value points into its block, which the reader holds until <see cref="Release"/>. Once it holds the
 /// maximum number of blocks it copies values instead, which bounds the memory pinned outside the cache.
 /// </remarks>
-internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
+internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool isOwner = false)
 {
     private const int MaxHeld = 32;
     private const int MaxPrefetched = 64;
@@ -189,13 +189,13 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter)
         return new(found, _pointer.ValueLength);
     }
 
-    private static unsafe bool TryFindInMemory(
+    private unsafe bool TryFindInMemory(
         ReadState state, ulong sequence, ulong hash, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value, out bool isTombstone)
     {
         foreach (MemTable table in state.MemTables)
         {
-            byte* node = table.MayContain(hash) ? table.FirstFrom(key, sequence) : null;
-            if (node != null && MemTable.Key(node).SequenceEqual(key))
+            byte* node = table.Find(key, hash, sequence, isWriter: isOwner && table == state.MemTables[0]);
+            if (node != null)
             {
                 value = MemTable.Value(node);
                 isTombstone = MemTable.IsTombstone(node);

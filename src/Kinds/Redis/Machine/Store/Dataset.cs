@@ -219,8 +219,8 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
             KeepsRows = Draft is null,
             MaxCopiedBytes = Budgets.UndoCopiedBytes,
         };
-        (_headBefore, _wasHeadChanged, _listener, _madeBefore) =
-            (Draft is null ? head.Clone() : head, IsHeadChanged, Listener, Journal?.Made ?? 0);
+        (_headBefore ??= head.Clone()).Restore(head);
+        (_wasHeadChanged, _listener, _madeBefore) = (IsHeadChanged, Listener, Journal?.Made ?? 0);
         _limitBefore = Limit is { } limit ? (limit, limit.Bytes, limit.Policy, limit.Used) : default;
         Listener = Listener is null || Draft is not null ? Listener : new HeldChanges(Listener);
     }
@@ -263,6 +263,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     {
         foreach (Entry entry in _used)
         {
+            entry.ReturnBuffers();
             if (_spare.Count < MostSpare) { _spare.Push(entry); }
         }
 

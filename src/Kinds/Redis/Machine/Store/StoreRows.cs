@@ -137,6 +137,9 @@ internal static class StoreRows
         return ReadHash(row[ElementPrefixBytes..]);
     }
 
+    /// <summary>The element in a row of <see cref="Element"/>.</summary>
+    public static ReadOnlySpan<byte> HashedElementIn(ReadOnlySpan<byte> row) => row[(ElementPrefixBytes + HashBytes)..];
+
     /// <summary>A row of the agenda. Time 0: where it begins.</summary>
     public static void Agenda(ByteWriter to, int slot, long time, uint database, ulong hash, ReadOnlySpan<byte> key)
     {
@@ -182,7 +185,8 @@ internal static class StoreRows
     public static int FilterPrefixLength(ReadOnlySpan<byte> row) => row.Length < ElementPrefixBytes || row[0] != 0x02 ? row.Length : row[PrefixBytes - 1] switch
     {
         AgendaKind => PrefixBytes,
-        ElementKind when KindIn(row) is HashFields.EndKind or (>= ScoreBlocks.BlockKind and <= ScoreBlocks.LastKind) => ElementPrefixBytes,
+        ElementKind when KindIn(row) is HashFields.EndKind or (>= ScoreBlocks.BlockKind and <= ScoreGroups.LastKind) =>
+            ElementPrefixBytes,
         _ => row.Length,
     };
 
