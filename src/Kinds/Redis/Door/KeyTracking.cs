@@ -55,6 +55,7 @@ internal sealed class KeyTracking(RedisKeyspace keyspace)
     private readonly Dictionary<ulong, RedisSession> _byNumber = [];
     private readonly Dictionary<RedisSession, HashSet<string>> _clients = []; // With the keys that each is to hear of.
     private volatile int _count;
+    private volatile bool _isTelling;
     private int _most = 1_000_000;
 
     /// <summary>True if anybody wants to know.</summary>
@@ -187,13 +188,14 @@ internal sealed class KeyTracking(RedisKeyspace keyspace)
     /// <summary>All keys may have changed.</summary>
     public void NoteAll() => _changes.Enqueue((null, 0, false));
 
-    /// <summary>True if something is to be told.</summary>
-    public bool HasChanges => !_changes.IsEmpty;
+    /// <summary>True until the clients have got all invalidations. A writer's reply must wait for them.</summary>
+    public bool HasChanges => !_changes.IsEmpty || _isTelling;
 
     /// <summary>Tells what was noted. One thread at a time.</summary>
     public void Tell()
     {
         if (_changes.IsEmpty) { return; }
+        _isTelling = true;
         var told = new List<(RedisSession Session, List<string>? Keys)>();
         var broadcast = new Dictionary<(RedisSession Session, string Prefix), HashSet<string>>();
         lock (_gate)
@@ -217,7 +219,7 @@ internal sealed class KeyTracking(RedisKeyspace keyspace)
                     AddReader(reader, change.Key);
                 }
 
-                _changes.TryDequeue(out _); // Only now: who finds none may be sure that all is told, or will be before the gate opens.
+                _changes.TryDequeue(out _);
             }
 
             Trim();
@@ -229,6 +231,7 @@ internal sealed class KeyTracking(RedisKeyspace keyspace)
             session.Tracking.Invalidate([.. keys]);
         }
 
+        _isTelling = false;
         KeepLimits();
     }
 
