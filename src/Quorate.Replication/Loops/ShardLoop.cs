@@ -30,7 +30,7 @@ public sealed partial class ShardLoop
         (_member, Index, Host, _random) = (member, index, host, random);
         (Config, View) = (member.Config, member.View);
         _budget = new(host, Config.TurnMicroseconds);
-        ChunkPool = new(Config.OverwritesFreedPayloads);
+        PayloadPool = new(Config.OverwritesFreedPayloads);
         SystemLog = new(host, index, isSystem: true);
         DataLog = new(host, index, isSystem: false);
         _urgent = new(this, member.DirectoryId, isUrgent: true);
@@ -115,7 +115,7 @@ public sealed partial class ShardLoop
 
     internal KeyspaceWindows Windows { get; }
 
-    internal ChunkPool ChunkPool { get; }
+    internal PayloadPool PayloadPool { get; }
 
     /// <summary>The long commands of this loop that need much memory, in order. Only the first may run.</summary>
     internal List<CommandSteps> LargeCommands { get; } = [];
@@ -161,7 +161,7 @@ public sealed partial class ShardLoop
         Scrubber.Tick(ScrubSharers());
         if (Age - _trimmedAt < 60L * Config.Raft.ElectionTicks) { return; }
         _trimmedAt = Age;
-        ChunkPool.Trim();
+        PayloadPool.Trim();
         _applies.Trim();
     }
 
@@ -319,8 +319,8 @@ public sealed partial class ShardLoop
     /// <summary>Frees the buffers that the loop keeps for the next request.</summary>
     internal void Rest()
     {
-        ChunkPool.Trim(); // The first call frees the chunks that were not used recently, and the second the rest.
-        ChunkPool.Trim();
+        PayloadPool.Trim(); // The first call frees the chunks that were not used recently, and the second the rest.
+        PayloadPool.Trim();
         SystemLog.Rest();
         DataLog.Rest();
     }

@@ -9,7 +9,7 @@ namespace Quorate.Replication;
 /// WAL and for peers are copied when the entry is taken from Raft. The memory can therefore be reused, and a steady
 /// stream of commands creates no garbage.
 /// </remarks>
-internal sealed class PayloadArena(ChunkPool spare, int chunkBytes)
+internal sealed class PayloadArena(PayloadPool spare, int chunkBytes)
 {
     private const int FirstChunkBytes = 4096; // On a node with many groups, most logs are small.
     private const int MaxPooledChunks = 5; // Larger payloads are rare, so their memory is not pooled.
@@ -106,7 +106,7 @@ internal sealed class PayloadArena(ChunkPool spare, int chunkBytes)
 /// A loop's pool of payload chunks. A flush frees many chunks at once, and the logs soon need them again.
 /// </summary>
 /// <param name="overwrites">See <see cref="NodeConfig.OverwritesFreedPayloads"/>.</param>
-internal sealed class ChunkPool(bool overwrites)
+internal sealed class PayloadPool(bool overwrites)
 {
     private const byte Poison = 0xDD; // Poison, so that a late reader finds no valid payload.
 

@@ -26,7 +26,7 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
     private LogIndex _lastHuge;
 
     /// <summary>The memory of the payloads of the entries that this replica proposes.</summary>
-    public PayloadArena Payloads { get; } = new(loop.ChunkPool, MaxStepBytes(loop.Config));
+    public PayloadArena Payloads { get; } = new(loop.PayloadPool, MaxStepBytes(loop.Config));
 
     // A log holds up to one step of entries and one chunk of payloads that no flush frees. When hundreds of replicas
     // share little memory, both must shrink with each replica's share.

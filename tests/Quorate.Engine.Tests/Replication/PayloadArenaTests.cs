@@ -8,7 +8,7 @@ namespace Quorate.Engine.Tests.Replication;
 
 public sealed class PayloadArenaTests
 {
-    private readonly ChunkPool _spare = new(overwrites: true);
+    private readonly PayloadPool _spare = new(overwrites: true);
 
     // Goal: whatever is proposed, refused and forgotten, in whatever sizes, an entry that the log has is never overwritten.
     [Theory]
@@ -84,7 +84,7 @@ public sealed class PayloadArenaTests
     public void A_server_does_not_write_to_a_freed_piece()
     {
         byte[] piece = new byte[100];
-        new ChunkPool(overwrites: false).Give(piece);
+        new PayloadPool(overwrites: false).Give(piece);
         Assert.Equal(new byte[100], piece);
     }
 
