@@ -4,8 +4,9 @@ using Quorate.Node.Loop;
 namespace Quorate.Node;
 
 /// <summary>
-/// Thread-local state of a thread that serves clients: its hints about the requests that it submits, and the work that
-/// it has taken over from the node's threads.
+/// Thread-local state of a thread of a protocol server (a door). To save context switches, such a thread can run the
+/// node's work for its own requests: an iteration (a turn) of an idle Raft event loop, and the log's fsync. Work that
+/// the thread has claimed but not yet done is called owed.
 /// </summary>
 public static class DoorThread
 {
@@ -25,7 +26,9 @@ public static class DoorThread
     private static NodeLoop? _owedTurn;
 
     [ThreadStatic]
-    private static Queue<NodeLoop>? _deferred; // Data loops to which this thread has posted items without waking them.
+
+    // Data loops (all loops but loop 0, the system loop) to which this thread has posted items without waking them.
+    private static Queue<NodeLoop>? _deferred;
 
     [ThreadStatic]
     private static int _owedCommands;
@@ -40,8 +43,8 @@ public static class DoorThread
     private const int MaxTurns = 16; // Per call of DoOwed, so that busy clients cannot hold the thread forever.
 
     /// <summary>
-    /// True while the door has more requests ready. The thread then wakes the loop and submits the next request, so
-    /// that all of them form one batch. Otherwise it may run the sleeping loop itself, which saves a single client two
+    /// True while the door has more requests ready to submit. The thread then does not claim the system loop's turn, so
+    /// that the requests can form one batch. Otherwise it may run the idle loop itself, which saves a single client two
     /// wake-ups.
     /// </summary>
     public static bool HasMore
@@ -62,18 +65,18 @@ public static class DoorThread
     }
 
     /// <summary>
-    /// Lends this thread to the node permanently. While the node's own threads sleep, this thread processes the
-    /// requests that it submits, in one turn with one fsync, and replies to them. That saves the wake-ups.
-    /// The work happens in <see cref="DoOwed"/>. The thread must call it after submitting its requests and before it
-    /// waits for anything, because the node makes no progress until then.
+    /// Permanently allows the node to run its work on this thread. While the node's own threads sleep, this thread
+    /// processes the requests that it submits, in one turn with one fsync, and replies to them. That saves the
+    /// wake-ups. The work happens in <see cref="DoOwed"/>. The thread must call it after submitting its requests and
+    /// before it waits for anything, because the node makes no progress until then.
     /// </summary>
     /// <param name="waits">
-    /// Called before the thread reads from the disk or syncs, so that another thread can take over its clients. It is
-    /// called often, and must not throw.
+    /// Called before a disk read, an fsync or a computation that is expected to be slow, so that another thread can
+    /// take over its clients. It is called often, and must not throw.
     /// </param>
     public static void Lend(Action waits) => _waits = waits;
 
-    /// <summary>True if this thread is lent to the node; see <see cref="Lend"/>.</summary>
+    /// <summary>True if the node may run its work on this thread; see <see cref="Lend"/>.</summary>
     public static bool IsLent => _waits is not null;
 
     /// <summary>
@@ -81,7 +84,7 @@ public static class DoorThread
     /// </summary>
     public static bool IsOwing => _owed is not null || _owedTurn is not null || _deferred is { Count: > 0 };
 
-    /// <summary>True while this thread is within a turn of a loop, where doors' callbacks run too.</summary>
+    /// <summary>True while this thread runs an event loop, including the callbacks that the loop calls.</summary>
     internal static bool RunsLoop
     {
         get => _runsLoop;
@@ -89,7 +92,8 @@ public static class DoorThread
     }
 
     /// <summary>
-    /// False while this thread runs a loop or owes it a turn, since a second loop would hold up both.
+    /// True if this thread may run a loop in place of that loop's own thread. It may not while it runs a loop or has
+    /// claimed one, because each loop would delay the other.
     /// </summary>
     internal static bool MayHelp => !_runsLoop && _owedTurn is null;
 
@@ -117,7 +121,8 @@ public static class DoorThread
         }
     }
 
-    // Returns true if this thread will run the sleeping loop's turn after it has submitted all its requests.
+    // Claims the idle loop's next turn. Returns true if this thread will run that turn after it has submitted all its
+    // requests.
     internal static bool TryOwe(NodeLoop loop)
     {
         if (_waits is null || _owedTurn is not null) { return false; }
@@ -126,7 +131,7 @@ public static class DoorThread
     }
 
     // Returns true if the caller may post to this data loop without waking it, because DoOwed will run it or wake it.
-    // Unlike an owed turn, this does not keep another thread from doing so first.
+    // Unlike TryOwe, this claims nothing, so another thread may run or wake the loop first.
     internal static bool TryDefer(NodeLoop loop)
     {
         if (loop.Index == 0 || _waits is null || !MayHelp) { return false; }
@@ -136,13 +141,14 @@ public static class DoorThread
         return true;
     }
 
-    // Leaves the deferred loops to their own threads.
+    // Wakes the threads of the data loops whose wake-up this thread has deferred.
     internal static void WakeDeferred()
     {
         while (_deferred?.TryDequeue(out NodeLoop? loop) == true) { loop.Inbox.HelpOrWake(mayHelp: false); }
     }
 
-    // Leaves a large batch of several commands to the loop's own thread, so that parsing, syncing and applying overlap.
+    // Counts a submitted command. Once several commands exceed MaxInlineBytes in total, the loops' own threads take
+    // over, so that parsing, syncing and applying overlap.
     internal static void NoteProposal(NodeLoop loop, int bytes)
     {
         if (_owedTurn != loop && _deferred is not { Count: > 0 }) { return; }
@@ -159,7 +165,10 @@ public static class DoorThread
         return true;
     }
 
-    /// <summary>Lets another thread take over. Called before a wait for the disk or a long computation.</summary>
+    /// <summary>
+    /// Hands this thread's pending proposals, replies and claimed work to other threads. Call it before a wait for the
+    /// disk or a long computation.
+    /// </summary>
     public static void WillWait()
     {
         ProposalBurst.Post();
@@ -188,8 +197,8 @@ public static class DoorThread
 public interface IInlineCaller
 {
     /// <summary>
-    /// Tells a view what the read will look up in it (<see cref="IStoreReader.PrefetchFor"/>). It is called at most
-    /// once, before the read has its result, and only if the read may need the disk. It must not throw.
+    /// Prefetches the keys that the read will look up in the view (<see cref="IStoreReader.PrefetchFor"/>). It is
+    /// called at most once, before the read has its result, and only if the read may need the disk. It must not throw.
     /// </summary>
     void PrefetchFor(IReadView view)
     {

@@ -4,7 +4,7 @@ namespace Quorate.Node;
 
 /// <summary>
 /// When an entry of a shard's log reached each stage on one node, as values of <see cref="Stopwatch.GetTimestamp"/>. A
-/// value is 0 if the entry has not reached that stage, or the time is forgotten.
+/// value is 0 if the entry has not reached that stage, or if the node no longer keeps its times.
 /// </summary>
 /// <param name="Logged">When the node appended the entry.</param>
 /// <param name="Synced">When the entry was durable on the node's disk.</param>

@@ -1,26 +1,33 @@
 namespace Quorate.Node;
 
-/// <summary>Collects garbage before the heap reaches a small limit. Any thread may call it.</summary>
+/// <summary>
+/// Forces a garbage collection before the heap reaches its hard limit, if that is at most 1 GiB. Any thread may call
+/// it.
+/// </summary>
 /// <remarks>
-/// The collector keeps free regions, which count against the limit and suit either small or large objects. Even its
-/// last collection before a refusal releases only some of them. At the limit it can therefore refuse a tiny object
-/// while most of the heap is free, which ends the member. An aggressive collection releases all of them.
+/// The .NET collector retains free regions, which count against the limit and can each hold only small or only large
+/// objects. Even the last collection before an OutOfMemoryException releases only some of them. A tiny allocation can
+/// therefore fail, and crash the member, while most of the heap is free. An aggressive collection releases all free
+/// regions.
 /// </remarks>
 internal static class HeapReserve
 {
     // The collection of a larger heap might last until the other members hold an election.
     private const long MaxLimit = 1L << 30;
 
-    // Requests, flushes and compactions of large values allocate this much between two turns of a loop.
+    // Requests, flushes and compactions of large values allocate this much between two calls of Keep, which each
+    // iteration of an event loop makes.
     private const long MinReserve = 32L << 20;
 
     private static long _nextCheck = long.MaxValue; // The total of allocated bytes at which the next check is due.
     private static long _committed; // The committed bytes after the last collection that this class ran.
 
-    /// <summary>Begins to watch the heap. Only a process that does nothing but serve calls it.</summary>
+    /// <summary>Enables the checks. Only a dedicated server process calls it.</summary>
     public static void Enable() => Volatile.Write(ref _nextCheck, 0);
 
-    /// <summary>Keeps a part of the heap uncommitted. Most calls only compare two numbers.</summary>
+    /// <summary>
+    /// Collects garbage if too little of the heap limit is left uncommitted. Most calls only compare two numbers.
+    /// </summary>
     public static void Keep()
     {
         long due = Volatile.Read(ref _nextCheck);

@@ -13,7 +13,9 @@ namespace Quorate.Node;
 /// <param name="Reply">The state machine's reply, if the outcome is Done. The caller may keep it.</param>
 public readonly record struct ProposeResult(RequestOutcome Outcome, ReadOnlyMemory<byte> Reply)
 {
-    /// <summary>The request's timings; null if it succeeded quickly and tracing is off.</summary>
+    /// <summary>
+    /// The timings of a request that an event loop completed, if it was slow, failed or is traced; otherwise null.
+    /// </summary>
     public RequestTimes? Times { get; init; }
 }
 
@@ -25,7 +27,9 @@ public readonly record struct ProposeResult(RequestOutcome Outcome, ReadOnlyMemo
 /// </param>
 public readonly record struct ReadResult(RequestOutcome Outcome, IReadView? View, long Clock = 0)
 {
-    /// <summary>The request's timings; null if it succeeded quickly and tracing is off.</summary>
+    /// <summary>
+    /// The timings of a request that an event loop completed, if it was slow, failed or is traced; otherwise null.
+    /// </summary>
     public RequestTimes? Times { get; init; }
 
     /// <summary>The consistency level of a successful read, which is the requested one or stronger.</summary>
@@ -34,13 +38,15 @@ public readonly record struct ReadResult(RequestOutcome Outcome, IReadView? View
 
 /// <summary>A command that was in flight when its shard's replica left the node that had accepted it.</summary>
 /// <param name="Shard">The shard.</param>
-/// <param name="Identity">The identity by which other members deduplicate the command.</param>
+/// <param name="Identity">The ID by which the shard deduplicates the command.</param>
 /// <param name="WasSent">True if the command may already be in the log.</param>
 /// <param name="Command">The command, which must not change until its outcome is known.</param>
 public sealed record OrphanedProposal(ShardId Shard, CommandIdentity Identity, bool WasSent, ReadOnlyMemory<byte> Command);
 
 /// <summary>
-/// The node's interface for doors. Any thread may call it. Outcomes that a client can expect are returned, not thrown.
+/// The interface through which the protocol servers (doors) use the node. A keyspace is a named database of one or more
+/// shards, and each shard is a Raft group. Any thread may call it. Outcomes that a client can expect are returned, not
+/// thrown.
 /// </summary>
 public interface INodeClient
 {
@@ -53,7 +59,7 @@ public interface INodeClient
     /// <summary>The node's zone, such as <c>eu/rack-2</c>. It is empty if none is set.</summary>
     string Zone => "";
 
-    /// <summary>The time on which the cluster's voters agree. Every date that users see comes from it.</summary>
+    /// <summary>The wall-clock time on which the cluster's voters agree. Use it for dates that users see.</summary>
     DateTimeOffset AgreedTime => Time.GetUtcNow();
 
     /// <inheritdoc cref="AgreedClock.Reached"/>
@@ -104,7 +110,9 @@ public interface INodeClient
         set { }
     }
 
-    /// <summary>Lets doors query other members about shards that this node does not serve. Default: null.</summary>
+    /// <summary>
+    /// Lets protocol servers send requests to other members for shards that this node does not serve. Default: null.
+    /// </summary>
     IShardCalls? ShardCalls
     {
         get => null;
@@ -120,14 +128,14 @@ public interface INodeClient
     /// <summary>Registers a callback that runs when new views of the shard may show newer state.</summary>
     /// <param name="shard">The shard, which need not exist yet.</param>
     /// <param name="published">
-    /// Called on the shard's loop. One call may cover many changes, or none. It must only record the event, and must
-    /// not throw. Calls for different shards may run concurrently.
+    /// Called on the shard's event loop. One call may cover many changes, or none. It must only record the event, and
+    /// must not throw. Calls for different shards may run concurrently.
     /// </param>
     /// <returns>The subscription. A call may still be running after its disposal.</returns>
     IDisposable Subscribe(ShardId shard, Action published);
 
     /// <summary>
-    /// The keyspaces other than that of the first shard, as far as this node has applied them. Each change yields a new
+    /// The keyspaces other than <c>default</c>, as of the metadata that this node has applied. Each change yields a new
     /// object.
     /// </summary>
     KeyspaceList Keyspaces { get; }
@@ -144,7 +152,10 @@ public interface INodeClient
     /// <summary>The reason why a started server is not ready yet; null once it is ready.</summary>
     string? StartObjection => null;
 
-    /// <summary>Why the member refuses to serve after its start, and what to do; null if it does not refuse.</summary>
+    /// <summary>
+    /// Why a restarted member does not serve while the standby region may have taken over, and what the operator should
+    /// do; null if it is not waiting for that reason.
+    /// </summary>
     string? HoldReason => null;
 
     /// <summary>The current health problems of this member and its keyspaces.</summary>
@@ -172,10 +183,15 @@ public interface INodeClient
     /// <summary>Returns the peers that are connected now.</summary>
     HashSet<NodeId> ConnectedPeers() => [];
 
-    /// <summary>The <see cref="FeatureLevel"/> that all members support, as far as this node knows.</summary>
+    /// <summary>
+    /// The <see cref="FeatureLevel"/> (the cluster version) that all members support, as far as this node knows.
+    /// </summary>
     int Level => FeatureLevel.Newest;
 
-    /// <summary>Raises <see cref="Level"/> to that of another member. A node that has stopped cancels this.</summary>
+    /// <summary>
+    /// Raises <see cref="Level"/> to a level that another member has reported. The task is cancelled if the node has
+    /// stopped.
+    /// </summary>
     Task RaiseLevelAsync(int level) => Task.CompletedTask;
 
     /// <summary>
@@ -190,8 +206,8 @@ public interface INodeClient
     void Reclaim(ShardId shard);
 
     /// <summary>
-    /// Reports corruption that a reader of a view has found. The node quarantines the replica, and its peers rebuild
-    /// it. Returns at once.
+    /// Reports corruption that a read has found. The node quarantines the replica, and its peers rebuild it. Returns at
+    /// once.
     /// </summary>
     /// <param name="shard">The shard.</param>
     /// <param name="damage">The exception that the view threw.</param>
@@ -206,34 +222,41 @@ public interface INodeClient
     AccessMark? AccessOf(ShardId shard) => null;
 
     /// <summary>
-    /// The members that hold the shard, as far as this node knows, starting with those that will keep it. This node may
-    /// be among them.
+    /// The members that have a replica of the shard, as far as this node knows. Voters come first, starting with those
+    /// whose replica is not being moved away. This node may be among them.
     /// </summary>
     IReadOnlyList<NodeId> HoldersOf(ShardId shard) => [];
 
-    /// <summary>True if the shard is assigned to this node, as far as it knows. It may not be a holder yet.</summary>
+    /// <summary>
+    /// True if the shard is assigned to this node, as far as it knows. Its replica may not exist yet.
+    /// </summary>
     bool IsToHold(ShardId shard) => false;
 
     /// <summary>The shard's replication factor, as far as this node knows; 0 means all members.</summary>
     int CopiesOf(ShardId shard) => 0;
 
-    /// <summary>The placement map as this node has applied it; null if there is none yet.</summary>
+    /// <summary>
+    /// The assignment of replicas to members, as this node has applied it; null if there is none yet.
+    /// </summary>
     PlacementTable? PlacementMap => null;
 
     /// <summary>The id of this member's current master key; null if it does not encrypt at rest.</summary>
     string? MasterKeyId => null;
 
-    /// <summary>True for a member of <c>dev</c> that encrypts its files with a key that is no secret.</summary>
+    /// <summary>True for a development server that encrypts its files with a key that it stores beside them.</summary>
     bool HasThrowawayKey => false;
 
-    /// <summary>True if doors serve SSE: all present and future members encrypt, or this is <c>dev</c>.</summary>
+    /// <summary>
+    /// True if the AWS APIs may promise server-side encryption: the cluster requires every member to encrypt at rest,
+    /// or this is a development server with a throwaway key.
+    /// </summary>
     bool RequiresEncryption => HasThrowawayKey || PlacementMap?.Encryption.IsRequired == true;
 
     /// <summary>True if any member encrypts at rest. This member can read that data even if it has no key.</summary>
     bool HasEncryptedData =>
         MasterKeyId is not null || PlacementMap?.Encryption is { IsRequired: true } or { Members.IsEmpty: false };
 
-    /// <summary>True if tools that cannot encrypt may download snapshots of such data.</summary>
+    /// <summary>True if tools that cannot encrypt may download snapshots of data that is encrypted at rest.</summary>
     bool AllowsUnencryptedSnapshots => false;
 
     /// <summary>
@@ -251,18 +274,19 @@ public interface INodeClient
     /// <summary>See <see cref="NodeCore.StandbyLag"/>.</summary>
     TimeSpan? StandbyLag => null;
 
-    /// <summary>Begins a planned switch; see <see cref="PlacementChange.Switch"/>.</summary>
+    /// <summary>Begins a planned switchover to the standby region; see <see cref="PlacementChange.Switch"/>.</summary>
     ValueTask<RequestOutcome> SwitchAsync(NodeId standby) => new(RequestOutcome.NoShard);
 
-    /// <summary>What this node knows about volumes.</summary>
+    /// <summary>This node's state of the volumes, the shards that store large S3 objects as files.</summary>
     INodeVolumes Volumes => throw new NotSupportedException("This member cannot hold volumes.");
 
     /// <summary>Adds a volume to a keyspace; see <see cref="NodeCore.AddVolume"/>.</summary>
     ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded) => new(RequestOutcome.NoShard);
 
     /// <summary>
-    /// Drops a site with its data, and puts an empty one with a new id on the same members. This needs the cluster's
-    /// quorum. It may be repeated, and <see cref="Keyspaces"/> shows whether it has happened.
+    /// Replaces a site, which is one of the Raft groups of a multi-primary keyspace. It drops the site's data, and
+    /// creates an empty site with a new ID on the same members. This needs the cluster's quorum. It may be repeated,
+    /// and <see cref="Keyspaces"/> shows whether it has happened.
     /// </summary>
     ValueTask<RequestOutcome> ReplaceSiteAsync(ShardId site) => new(RequestOutcome.NoShard);
 
@@ -275,7 +299,9 @@ public interface INodeClient
     /// <summary>True if the member is this node, or has a live connection to it.</summary>
     bool IsConnectedTo(NodeId member) => true;
 
-    /// <summary>The shard's status, at most ten ticks old; null if this node has no replica of it.</summary>
+    /// <summary>
+    /// The shard's status, which may be about ten Raft ticks old; null if this node has no replica of it.
+    /// </summary>
     ShardStatus? StatusOf(ShardId shard);
 
     /// <summary>

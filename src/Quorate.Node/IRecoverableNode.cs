@@ -3,13 +3,13 @@ using Quorate.Replication;
 
 namespace Quorate.Node;
 
-/// <summary>A node's part in the recovery from quorum loss. None of it needs a quorum. Any thread.</summary>
+/// <summary>The operations of a forced recovery from quorum loss. They need no quorum, and are thread-safe.</summary>
 public interface IRecoverableNode
 {
     /// <summary>Reports this member's replicas and the members that it hears from.</summary>
     Task<RecoverySurvey> SurveyAsync();
 
-    /// <summary>Carries out one order of a recovery plan.</summary>
+    /// <summary>Executes one step of a recovery plan.</summary>
     /// <returns>Null if it was accepted, or else the reason.</returns>
     Task<string?> RecoverAsync(RecoveryOrder order);
 

@@ -4,7 +4,8 @@ using Quorate.Replication;
 namespace Quorate.Node;
 
 /// <summary>
-/// A request from a door to the same door on another member, about a shard that this node does not serve.
+/// A request from a protocol server (a door) to the server of the same protocol on another member, about a shard that
+/// this node does not serve.
 /// </summary>
 /// <param name="Door">The door's name.</param>
 /// <param name="Shard">The shard.</param>
@@ -14,7 +15,10 @@ namespace Quorate.Node;
 /// </param>
 public sealed record ShardRequest(string Door, ShardId Shard, ReadOnlyMemory<byte> Body, bool ChangesNothing)
 {
-    /// <summary>The shard of a request about the member itself. Older releases decline such a request.</summary>
+    /// <summary>
+    /// The value of <see cref="Shard"/> for a request that concerns the member instead of a shard. Older releases
+    /// decline such a request.
+    /// </summary>
     public static ShardId NoShard => default;
 
     /// <summary>Receives the reply in pieces, as it arrives. If it is null, the result has the whole reply.</summary>

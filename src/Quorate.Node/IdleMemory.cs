@@ -3,18 +3,19 @@ using Quorate.Node.Files;
 namespace Quorate.Node;
 
 /// <summary>
-/// Gives memory back to the system once a server that has worked has nothing to do. By themselves neither the runtime nor the C library do it then: both wait for the next request
-/// for memory.
+/// Returns memory to the operating system when a server becomes idle after a load. Neither the .NET runtime nor the C
+/// library does that by itself, because both free memory only during later allocations.
 /// </summary>
 internal sealed class IdleMemory : IDisposable
 {
-    private const long LargestHeap = 256L * 1024 * 1024; // A collection of more might last until others hold an election.
+    // Collecting a larger heap might pause the process for longer than an election timeout.
+    private const long LargestHeap = 256L * 1024 * 1024;
 
     private readonly NodeRuntime _node;
     private readonly IdleSchedule _schedule = new(static () => Environment.WorkingSet);
     private readonly IDisposable _timer;
 
-    /// <param name="node">Is asked to let go of what it keeps for later.</param>
+    /// <param name="node">The node whose activity is measured, and whose spare buffers are freed.</param>
     public IdleMemory(NodeRuntime node)
     {
         _node = node;
@@ -26,7 +27,8 @@ internal sealed class IdleMemory : IDisposable
 
     private void Look()
     {
-        // A busy server cannot wait: malloc keeps what the block cache has freed, in each of its arenas.
+        // When memory is short, even a busy server trims, because malloc's arenas retain what the block cache has
+        // freed.
         if (ServerMemory.IsShort) { Libc.TrimHeap(); }
         TimeSpan worked = Environment.CpuUsage.TotalTime;
         IdleStep step = _schedule.Next(worked, _node.Requests, _node.Rested, _node.UnflushedBytes);

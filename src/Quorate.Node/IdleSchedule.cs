@@ -1,6 +1,6 @@
 namespace Quorate.Node;
 
-/// <summary>What <see cref="IdleMemory"/> does in one second.</summary>
+/// <summary>The action that <see cref="IdleMemory"/> takes after its check, which runs once a second.</summary>
 internal enum IdleStep
 {
     /// <summary>Nothing.</summary>
@@ -18,9 +18,10 @@ internal sealed class IdleSchedule
 {
     private const long MinGrowthBytes = 16L * 1024 * 1024; // Growth of the resident memory since the last collection.
     private const long MinFlushedBytes = 4L * 1024 * 1024; // Flushed memtables. Their log entries are freed with them.
-    private const long ManyGroups = 100; // Groups that have released their memory since the last collection.
+    private const long ManyGroups = 100; // Quiesced shards that have released their memory since the last collection.
 
-    // A load may need little CPU time, because it waits for the disk. A follower sees it only in its memtables.
+    // Per-second limits of an idle server. CPU time alone would miss a disk-bound load, and a follower gets no
+    // requests, so its load shows only as memtable growth.
     private const long MaxRequests = 100;
     private const long MaxWrittenBytes = 32 * 1024;
 
@@ -33,7 +34,7 @@ internal sealed class IdleSchedule
     private long _requests;
     private bool _isWriting;
     private long _quietSeconds;
-    private long _rested; // How often groups have released their memory, as of the last second.
+    private long _rested; // How often quiesced shards have released their memory, as of the last check.
     private long _restedBefore; // The same, as of the last collection.
     private long _unflushed;
     private long _peakUnflushed; // Since the last collection.
@@ -49,11 +50,11 @@ internal sealed class IdleSchedule
     /// <summary>Returns the step for the second that has passed.</summary>
     /// <param name="worked">The CPU time of the process since its start.</param>
     /// <param name="requests">The requests since its start.</param>
-    /// <param name="rested">How often a sleeping group has released its memory.</param>
+    /// <param name="rested">How often quiesced shards have released their memory since the start.</param>
     /// <param name="unflushed">The bytes of all memtables.</param>
     public IdleStep Next(TimeSpan worked, long requests, long rested, long unflushed)
     {
-        // A flush hides the writes of its second.
+        // If a flush has shrunk the memtables, this second's writes are unknown, so the last verdict stays.
         if (unflushed >= _unflushed) { _isWriting = unflushed - _unflushed > MaxWrittenBytes; }
         bool isBusy = _isWriting || requests - _requests > MaxRequests || worked - _worked > MaxWork;
         _quietSeconds = isBusy ? 0 : _quietSeconds + 1;
@@ -63,7 +64,8 @@ internal sealed class IdleSchedule
         _peakUnflushed = Math.Max(_peakUnflushed, unflushed);
         if (_quietSeconds == 0) { return IdleStep.None; }
 
-        // A flush frees memory, but the process does not shrink. Light writes flush too, and must not be paused.
+        // A flush frees memory, but the process does not shrink. A light write load also causes flushes and must not be
+        // paused, so the collection waits until the writes have stopped.
         bool hasFlushed = _peakUnflushed - unflushed >= MinFlushedBytes;
         if (_quietSeconds == 1) { return IdleStep.Rest; }
         if (haveGroupsRested || (hasFlushed && _secondsWithoutWrites >= 2) || HasGrown()) { return IdleStep.Collect; }

@@ -1,10 +1,11 @@
 namespace Quorate.Node;
 
 /// <summary>
-/// A claim to run a command that needs much memory. A small heap has room for only one such command, whether it is a
-/// write on a loop or a read in a door, so they take turns in order of arrival. An instance is not thread-safe.
+/// One caller's handle on a lock (the turn) that allows it to run a command that needs much memory. A small heap has
+/// room for only one such command, whether it is a write on an event loop or a read in a protocol server, so callers
+/// get the lock in order of arrival. An instance is not thread-safe.
 /// </summary>
-/// <remarks>The holder must not wait for a write, because that write may need the turn.</remarks>
+/// <remarks>The holder must not wait for a write, because that write may need the same lock.</remarks>
 /// <param name="gate">Admits one holder at a time. If it is null, there is no limit.</param>
 internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
 {
@@ -16,15 +17,15 @@ internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
 
     private Task? _claim;
 
-    /// <summary>Creates a claim on the heap of this process.</summary>
+    /// <summary>Creates a handle on the process-wide lock. With a heap of 1 GiB or more, it never waits.</summary>
     public LargeCommandTurn()
         : this(HeapGate)
     {
     }
 
     /// <summary>
-    /// A semaphore that several claims share. Only one of them queues for the turn at a time, so they cannot crowd out
-    /// others.
+    /// An optional semaphore for a group of callers. Only one caller of the group queues for the lock at a time, so the
+    /// group cannot starve other callers.
     /// </summary>
     public SemaphoreSlim? Line { get; init; }
 
@@ -32,7 +33,8 @@ internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
     public static SemaphoreSlim NewLine() => new(1, 1);
 
     /// <summary>
-    /// The gate for the loops of one node. Even on a large heap, only one of them runs a large command.
+    /// Returns the semaphore for the event loops of one node. Even on a large heap, only one of them runs a large
+    /// command.
     /// </summary>
     public static SemaphoreSlim NewGateForLoops() => HeapGate ?? new(1, 1);
 
@@ -46,7 +48,7 @@ internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
     /// <summary>Joins the queue, unless the caller is in it. The task ends when the caller has the turn.</summary>
     public Task Claim() => gate is null ? Task.CompletedTask : _claim ??= QueueAsync(gate);
 
-    /// <summary>Passes the turn on, now or as soon as it arrives.</summary>
+    /// <summary>Releases the lock. If the caller is still queued, it is released as soon as it is granted.</summary>
     public void Return()
     {
         if (_claim is not { } claim) { return; }

@@ -32,7 +32,7 @@ public class MemberClock : TimeProvider
     /// <summary>How far a test has moved this clock ahead of real time.</summary>
     public long SkippedMilliseconds => Volatile.Read(ref _skipped);
 
-    /// <summary>True from a skip until all shards have the new date.</summary>
+    /// <summary>True from a skip until every shard has applied an entry with the new time.</summary>
     internal bool IsSkipping { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <inheritdoc/>

@@ -21,9 +21,9 @@ public sealed record PeerCounters(
     public LatencySummary? RoundTrips { get; init; }
 }
 
-/// <summary>Counts of one loop since the node started.</summary>
+/// <summary>The counters of one event loop since the node started.</summary>
 /// <param name="Replicas">The replicas that it serves now.</param>
-/// <param name="Turns">Its turns.</param>
+/// <param name="Turns">Its iterations.</param>
 /// <param name="CpuTime">Their CPU time, estimated from a sample.</param>
 public sealed record LoopCounters(int Replicas, long Turns, TimeSpan CpuTime);
 
@@ -35,7 +35,7 @@ public sealed record LoopCounters(int Replicas, long Turns, TimeSpan CpuTime);
 /// <param name="InboxBytes">Their bytes.</param>
 /// <param name="JobsWaiting">Jobs that wait for a thread.</param>
 /// <param name="JobsRunning">Jobs that are running.</param>
-/// <param name="LoopTurns">The turns of all loops.</param>
+/// <param name="LoopTurns">The iterations of all event loops.</param>
 /// <param name="SkippedTicks">Ticks that were skipped after a pause.</param>
 /// <param name="FreeBytes">The disk's free space at the last measurement; -1 if it is unknown.</param>
 /// <param name="DiskNearlyFull">True while commands are refused for lack of space.</param>
@@ -49,16 +49,16 @@ public sealed record NodeCounters(
     int JobsRunning, long LoopTurns, long SkippedTicks, long FreeBytes, bool DiskNearlyFull, long MergeRate, TimeSpan MergesWaited,
     IReadOnlyList<PeerCounters> Peers)
 {
-    /// <summary>The CPU time of all loops' turns, estimated from a sample.</summary>
+    /// <summary>The CPU time of all event loops, estimated from a sample.</summary>
     public TimeSpan LoopCpuTime { get; init; }
 
-    /// <summary>The counts of each loop. The system loop comes first.</summary>
+    /// <summary>The counts of each loop. The first is the system loop, which has the cluster's metadata.</summary>
     public IReadOnlyList<LoopCounters> Loops { get; init; } = [];
 
     /// <summary>The CPU time of the log's writes and fsyncs, estimated from a sample.</summary>
     public TimeSpan SyncCpuTime { get; init; }
 
-    /// <summary>How often the data loops have paused for the controllers.</summary>
+    /// <summary>How often the other loops have paused so that the system loop could access their replicas.</summary>
     public long ControlTurns { get; init; }
 
     /// <summary>The time that the work of those pauses has taken.</summary>

@@ -142,12 +142,12 @@ public sealed partial class NodeRuntime
         wasGraceful &= threadsEnded && !_loops.HasFailed; // The final fsync may have failed after the loops ended.
         if (wasGraceful)
         {
-            // Closing the log marks all of its records as synced, so it must not be closed after a failure.
+            // Closing the write-ahead log marks all of its records as synced, so it must not be closed after a failure.
             _core.Dispose();
             _wal.Dispose();
         }
 
-        // After a graceful stop, only a read that was on its way between two loops is left.
+        // After a graceful stop, only a read that one event loop was passing to another is left.
         foreach (NodeLoop loop in loopEnded ? _loops.All : [])
         {
             loop.Guard.Pending.AbandonAll(RequestOutcome.Unknown);

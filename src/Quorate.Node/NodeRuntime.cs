@@ -22,19 +22,20 @@ public sealed record NodeSurroundings
     /// <summary>Measures the disk's free space. Default: <see cref="RealFileSystem.Space"/>.</summary>
     public Func<DiskSpace>? Space { get; init; }
 
-    /// <summary>The wall clock, which is one vote of the <see cref="AgreedClock"/>.</summary>
+    /// <summary>The wall clock, which is this member's input to the <see cref="AgreedClock"/>.</summary>
     public TimeProvider Clock { get => field ?? Time; init; }
 
     /// <summary>The clock of all timers. It is also the default of <see cref="Clock"/>.</summary>
     public MemberClock Time { get; init; } = MemberClock.Real;
 
-    /// <summary>True for the members of <c>dev</c>. See <see cref="KeysFile.CreateThrowaway"/>.</summary>
+    /// <summary>True for a development server. See <see cref="KeysFile.CreateThrowaway"/>.</summary>
     public bool UsesThrowawayKey { get; init; }
 }
 
 /// <summary>
-/// A running node: the threads, links and files around <see cref="NodeCore"/>. It supplies bytes and time, and NodeCore
-/// makes all protocol decisions. Stop the doors first, because views must not be read after the node has stopped.
+/// A running node: the threads, links and files around <see cref="NodeCore"/>. It provides I/O and time, and NodeCore
+/// makes all protocol decisions. Stop the protocol servers (doors) first, because their read views must not be used
+/// after the node has stopped.
 /// </summary>
 public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReaderThread, IAsyncDisposable
 {
@@ -79,8 +80,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             _network = new PeerNetwork(self, options.Peer, _loops, log, surroundings.Time);
             try
             {
-                // The session identifies this run when commands are deduplicated. The incarnation is just as unique,
-                // but the handshake reveals it, so the session is a separate random number.
+                // The session ID identifies this run of the process when commands are deduplicated. The incarnation in
+                // `self` is just as unique, but the handshake reveals it, so the session ID is a separate random
+                // number.
                 _core = NodeCore.Open(
                     Unlock(surroundings.Files?.Invoke(disk.Root) ?? disk),
                     WithSpace(options.Node) with { Together = RunInParallel, Wal = FitLog(options.Node.Wal, disk) },
@@ -141,11 +143,12 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         }
         catch (DiskException)
         {
-            return log; // The space watch reports it.
+            return log; // SpaceMonitor reports the failure.
         }
     }
 
-    // The log or the loop stalls meanwhile, and the node reports that as it does for a slow disk.
+    // Pauses before another attempt to open a file. The log or the event loop stalls meanwhile, and the node reports
+    // that as it does for a slow disk.
     private bool WaitForDescriptor(DiskException refusal)
     {
         if (_descriptorLines.MayWrite("wait", out _))
@@ -241,7 +244,10 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// </summary>
     public Task<FatalError> Fatal => _fatal.Task;
 
-    /// <summary>Completes if a peer ignores this node because it knows the node by another data directory.</summary>
+    /// <summary>
+    /// Completes if a peer ignores this node because it knew the node with another data directory, as after a lost
+    /// disk.
+    /// </summary>
     public Task Disowned => _loops.Disowned;
 
     /// <summary>Completes if a recovery has declared this member lost. The process must then exit.</summary>
@@ -253,7 +259,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <summary>True if this member has declared the other one lost in a recovery. Any thread.</summary>
     public bool HasGivenUp(NodeId member) => _core.GivenUpMembers.Contains(member);
 
-    /// <summary>See <see cref="NodeCore.Survey"/>. A connected peer counts as heard, even if it is silent.</summary>
+    /// <summary>
+    /// See <see cref="NodeCore.Survey"/>. A connected peer counts as reachable, even if it sends no Raft messages.
+    /// </summary>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
     public async Task<RecoverySurvey> SurveyAsync() =>
         (await CallAsync(static core => core.Survey()).ConfigureAwait(false)).Hearing(ConnectedPeers());
@@ -486,7 +494,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public HashSet<NodeId> ConnectedPeers() =>
         [.. _network.Links.Values.Where(static link => link.Counts.IsConnected).Select(static link => link.Peer)];
 
-    /// <summary>The statuses of all shards on this node, at most ten ticks old.</summary>
+    /// <summary>The statuses of all shards on this node, which may be about ten Raft ticks old.</summary>
     public IReadOnlyCollection<ShardStatus> Statuses => [.. _loops.Statuses.Select(static pair => pair.Value)];
 
     /// <summary>Returns the details of shards, with null for each one that has no replica here.</summary>
@@ -558,11 +566,13 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <summary>True while files of replicas that have left this node are yet to be deleted. Any thread.</summary>
     public bool GivesBack => _core.GivesBack;
 
-    /// <summary>Hash of a shard's state; see <see cref="NodeCore.HashOf"/>. All loops wait for it.</summary>
+    /// <summary>
+    /// Hash of a shard's state; see <see cref="NodeCore.HashOf"/>. All event loops pause while it is computed.
+    /// </summary>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
     public Task<(LogIndex Applied, ulong Hash)> HashAsync(ShardId shard) => CallAsync(core => core.HashOf(shard));
 
-    /// <summary>How often a sleeping group has released its memory.</summary>
+    /// <summary>How often quiesced shards have released their memory.</summary>
     internal long Rested => _core.Rested;
 
     /// <summary>The proposals and reads that the loops have been given so far.</summary>
@@ -616,8 +626,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         request.Begin(shard, command, buffers, cancellationToken);
         request.Identity = identity;
 
-        // A command for a shard without a loop is refused here. If it waited in the system loop's inbox, the shard
-        // could get a loop meanwhile, and the next command of the same order could overtake it there.
+        // A command for a shard that is assigned to no loop is refused here. If it waited in the system loop's inbox,
+        // the shard could be assigned to another loop meanwhile, and the client's next command could overtake it.
         bool helps = false;
         RequestOutcome? refusal = owner is null ? (_isStopping ? RequestOutcome.Stopping : RequestOutcome.NoShard)
             : ProposalBurst.TryHold(loop, request) ? null
@@ -635,8 +645,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         _loops.Persisted(batches);
     }
 
-    // Reads from the local replica, without a loop. The result has no view if this node lacks the replica, or cannot
-    // tell by itself that the replica is fresh enough.
+    // Reads from the local replica on the calling thread. The result has no view if this node lacks the replica, or
+    // cannot tell by itself that the replica is fresh enough.
     private ReadResult ReadNear(ShardId shard, in ReadLevel level)
     {
         while (!_isStopping && !_loops.HasFailed)
@@ -659,11 +669,13 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
 
     private void Renew(ShardId shard) => Post(core => core.Renew(shard));
 
-    // Runs an action on the system loop. Returns false if that loop has ended.
+    // Runs an action on the system loop (loop 0). Returns false if that loop has ended.
     private bool Post(Action<NodeCore> action) =>
         _loops.System.Inbox.Post(new(InboxKind.Action, new Action(() => action(_core))));
 
-    /// <summary>Calls the core in a control turn, so that the function may use every replica.</summary>
+    /// <summary>
+    /// Calls the core on the system loop while all other loops are paused, so that the function may use every replica.
+    /// </summary>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
     internal Task<T> CallAsync<T>(Func<NodeCore, T> function) =>
         _loops.System.CallAsync(() => function(_core), needsControl: true);

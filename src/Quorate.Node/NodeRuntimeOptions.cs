@@ -28,8 +28,8 @@ public sealed record NodeRuntimeOptions
     public ImmutableArray<PeerAddress> Peers { get; init; } = [];
 
     /// <summary>
-    /// Threads for flushes, compactions and snapshot files. The system shards have one more. Default: half of the
-    /// processors, from 2 to 8.
+    /// Threads for flushes, compactions and snapshot files. One more is reserved for the cluster's metadata and the
+    /// keyspace <c>default</c>. Default: half of the processors, from 2 to 8.
     /// </summary>
     public int JobThreads { get; init; } = ServerThreads.Jobs;
 
@@ -40,7 +40,8 @@ public sealed record NodeRuntimeOptions
     public TimeSpan SyncTarget { get; init; } = TimeSpan.FromMilliseconds(10);
 
     /// <summary>
-    /// The maximum number of requests that wait for one loop. Further ones are refused as TooBusy. Default: 100,000.
+    /// The maximum number of requests that wait for one event loop. Further ones are refused as TooBusy. Default:
+    /// 100,000.
     /// </summary>
     public int MaxInboxRequests { get; init; } = 100_000;
 
@@ -49,18 +50,20 @@ public sealed record NodeRuntimeOptions
     /// </summary>
     public long MaxInboxBytes { get; init; } = 64L * 1024 * 1024;
 
-    /// <summary>The maximum size of one command. Default: 32 MiB. Doors have lower limits of their own.</summary>
+    /// <summary>
+    /// The maximum size of one command. Default: 32 MiB. The protocol servers have lower limits of their own.
+    /// </summary>
     public int MaxCommandBytes { get; init; } = 32 * 1024 * 1024;
 
     /// <summary>
-    /// Commands are refused while the disk has less free space than this or a tenth of its size, whichever is less.
-    /// Default: 256 MiB, which is room for some log segments and a flush. With 0, they are never refused.
+    /// Most commands are refused while the disk has less free space than this or a tenth of its size, whichever is
+    /// less. Default: 256 MiB, which is room for some log segments and a flush. With 0, they are never refused.
     /// </summary>
     public long ReserveBytes { get; init; } = 256L * 1024 * 1024;
 
     /// <summary>
-    /// For benchmarks: each loop sleeps for this multiple of its turns' CPU time. A small machine then shows how the
-    /// loops scale. Default: 0.
+    /// For benchmarks: each loop sleeps for this multiple of the CPU time that it has used. A small machine then shows
+    /// how the loops scale. Default: 0.
     /// </summary>
     internal int LoopSlowdown { get; init; }
 

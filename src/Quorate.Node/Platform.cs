@@ -40,34 +40,37 @@ internal static class Platform
     /// <summary>True if the calls that only Linux has are in use.</summary>
     public static bool UsesLinuxCalls => IsLinux && !Mode.IsPortable;
 
-    /// <summary>epoll, eventfd, and Linux's socket flags and options. Otherwise Kestrel serves the sockets.</summary>
+    /// <summary>
+    /// True if epoll, eventfd, and Linux's socket flags and options are available. Without them, ASP.NET Core's Kestrel
+    /// serves the sockets.
+    /// </summary>
     public static bool HasEpoll => UsesLinuxCalls;
 
-    /// <summary>Linux's sendfile.</summary>
+    /// <summary>True if Linux's sendfile is available.</summary>
     public static bool HasSendFile => UsesLinuxCalls;
 
-    /// <summary>posix_fadvise.</summary>
+    /// <summary>True if posix_fadvise is available.</summary>
     public static bool HasFileAdvice => UsesLinuxCalls;
 
-    /// <summary>fallocate.</summary>
+    /// <summary>True if fallocate is available.</summary>
     public static bool HasFileAllocation => UsesLinuxCalls;
 
-    /// <summary>sync_file_range.</summary>
+    /// <summary>True if sync_file_range is available.</summary>
     public static bool HasRangeSync => UsesLinuxCalls;
 
-    /// <summary>fdatasync.</summary>
+    /// <summary>True if fdatasync is available.</summary>
     public static bool HasDataSync => UsesLinuxCalls;
 
     /// <summary>True if fsync leaves the data in the drive's cache, and F_FULLFSYNC flushes that too.</summary>
     public static bool HasFullSync => OperatingSystem.IsMacOS();
 
-    /// <summary>statx, and Linux's layout of struct statvfs.</summary>
+    /// <summary>True if statx is available, and struct statvfs has Linux's layout.</summary>
     public static bool HasInodes => UsesLinuxCalls;
 
-    /// <summary>/proc/self.</summary>
+    /// <summary>True if /proc/self is available.</summary>
     public static bool HasProcFiles => UsesLinuxCalls;
 
-    /// <summary>True if a socket can listen on a port to which another socket is bound.</summary>
+    /// <summary>True if a port can be reserved by binding a socket to it, while another socket listens on it.</summary>
     public static bool CanHoldPorts => UsesLinuxCalls;
 
     /// <summary>True if all of 127.0.0.0/8 can be bound. macOS has only 127.0.0.1.</summary>

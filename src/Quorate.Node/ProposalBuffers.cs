@@ -11,7 +11,7 @@ public sealed class ProposalBuffers
     /// <summary>The command. The caller writes it before the proposal, and it has the same bytes afterwards.</summary>
     public ByteWriter Command { get; private set; } = new(capacity: 32);
 
-    /// <summary>The machine's reply, if the outcome is Done.</summary>
+    /// <summary>The state machine's reply, if the outcome is Done.</summary>
     public ByteWriter Reply { get; } = new(capacity: 32);
 
     /// <summary>The sequence of commands to which this one belongs; null if it is unordered.</summary>

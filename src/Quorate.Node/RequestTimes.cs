@@ -9,12 +9,15 @@ namespace Quorate.Node;
 /// members.
 /// </summary>
 /// <param name="Entry">The log entry that held the command; zero if there is none or it is unknown.</param>
-/// <param name="Asked">When a door submitted the request.</param>
-/// <param name="Taken">When the loop took it from the inbox.</param>
+/// <param name="Asked">When a protocol server submitted the request.</param>
+/// <param name="Taken">When the event loop took it from its inbox.</param>
 /// <param name="Logged">
 /// When this node appended its entry. A follower does so when it receives the entry from the leader.
 /// </param>
-/// <param name="Synced">When the entry was durable on this node's disk.</param>
+/// <param name="Synced">
+/// When the entry was durable on this node's disk. It equals <paramref name="Logged"/> if the entry was committed
+/// before that.
+/// </param>
 /// <param name="Agreed">
 /// When this node learned that the entry was committed or, for a read, that the leader still led.
 /// </param>

@@ -17,10 +17,13 @@ internal static class ServerMemory
     /// <summary>The memory that the runtime may use, read before <see cref="Prepare"/> lowers it.</summary>
     public static long Available { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
-    /// <summary>True if the process uses more than three quarters of its container's memory.</summary>
+    /// <summary>
+    /// True if <see cref="Prepare"/> has set a heap limit, and the process uses more than three quarters of its
+    /// container's memory.
+    /// </summary>
     public static bool IsShort => _trimAbove != long.MaxValue && Environment.WorkingSet > _trimAbove;
 
-    /// <summary>The maximum bytes of one peer's frames that wait for a loop.</summary>
+    /// <summary>The maximum bytes of one peer's frames that wait for the event loops.</summary>
     public static int ForFramesOfPeer => (int)Math.Clamp(Available / 32, 64 * 1024 * 1024, 256 * 1024 * 1024);
 
     /// <summary>Bytes for all memtables: an eighth of the memory, and at least what one busy shard needs.</summary>

@@ -9,8 +9,8 @@ namespace Quorate.Node;
 internal static class ServerThreads
 {
     /// <summary>
-    /// The threads for each of <see cref="Cores"/> that may wait for the disk at once, both for sockets and in the
-    /// pool. More threads did not make reads faster.
+    /// The number of threads per processor that may wait for the disk at once. It applies separately to the socket
+    /// threads and to the thread pool. More threads did not make reads faster.
     /// </summary>
     public const int PerCore = 8;
 
@@ -22,22 +22,27 @@ internal static class ServerThreads
     private const long MemoryPerJob = 128 * 1024 * 1024;
 
     /// <summary>
-    /// The number of processors for which threads are started. 16 are about what nine loops can use, and their 128
-    /// concurrent reads keep any disk busy.
+    /// The number of processors for which threads are started. It is at most 16, which is about what the nine event
+    /// loops of a large machine can use, and allows 128 concurrent disk reads.
     /// </summary>
     public static int Cores { get; } = Math.Min(Environment.ProcessorCount, 16);
 
-    /// <summary>Threads for flushes and compactions, without the one that is reserved for the system shards.</summary>
+    /// <summary>
+    /// Threads for flushes and compactions, without the one that is reserved for the cluster's metadata and the
+    /// keyspace <c>default</c>.
+    /// </summary>
     public static int Jobs { get; } = JobsFor(Cores, ServerMemory.Available);
 
-    // The loops, the log, the jobs and the links to four members; the runtime's timers, sockets and signals; and
-    // password verification.
+    // The threads outside the socket groups and the pool: event loops, the log, jobs and the links to four members; the
+    // runtime's timers, sockets and signals; and password verification.
     private static int Others => 24 + Cores + (Jobs - MinJobs) + LoopsFor(Cores) - 1;
 
     /// <summary>The maximum number of threads in one group that serves sockets.</summary>
     public static int MaxAtSockets { get; private set; } = PerCore * Cores;
 
-    /// <summary>True if the system allows a second such group, so that <c>default</c> can have its own.</summary>
+    /// <summary>
+    /// True if the system allows a second such group, so that the keyspace <c>default</c> can have its own.
+    /// </summary>
     public static bool AllowsTwoSocketGroups { get; private set; } = true;
 
     // This is more than is normally useful, so that a hanging disk does not soon block the whole pool.
@@ -99,7 +104,7 @@ internal static class ServerThreads
         return started.Count;
     }
 
-    /// <summary>Returns the default number of loops: the system loop, and up to eight data loops.</summary>
+    /// <summary>Returns the default number of event loops: one, and up to eight more from four processors on.</summary>
     public static int LoopsFor(int processors) => processors < 4 ? 1 : 1 + Math.Min(8, processors / 2);
 
     /// <summary>Returns half of the processors, from 2 to 8, but fewer if memory is short.</summary>

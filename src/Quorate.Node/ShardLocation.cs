@@ -4,7 +4,7 @@ using Quorate.Replication;
 namespace Quorate.Node;
 
 /// <summary>
-/// Queries about where shards are placed. They distinguish a member that is not meant to hold a shard from one that is
+/// Queries about the placement of replicas. They distinguish a member to which a shard is not assigned from one that is
 /// still waiting for its replica.
 /// </summary>
 public static class ShardLocation
@@ -17,8 +17,9 @@ public static class ShardLocation
     }
 
     /// <summary>
-    /// The shard that a member must be able to read before it reports that an unknown keyspace does not exist. While
-    /// the member catches up, this is an id that no shard has.
+    /// Returns the metadata shard, which a member must be able to read before it reports that a keyspace does not
+    /// exist. While the member catches up after its start, this returns an ID that no shard has, so that it cannot
+    /// report that yet.
     /// </summary>
     public static ShardId ShardOfUnknown(this INodeClient node)
     {
@@ -26,14 +27,14 @@ public static class ShardLocation
         return node.IsCatchingUp ? default : node.ClusterShard;
     }
 
-    /// <summary>True if this member is a standby member, by its own map.</summary>
+    /// <summary>True if this member belongs to the standby region, according to its own placement map.</summary>
     public static bool IsStandby(this INodeClient node)
     {
         ArgumentNullException.ThrowIfNull(node);
         return node.PlacementMap?.IsStandby(node.Node) == true;
     }
 
-    /// <summary>Where the replicas of the standby region are, by this member's map.</summary>
+    /// <summary>Where the replicas of the standby region are, according to this member's placement map.</summary>
     public static StandbyLayout StandbyRegion(this INodeClient node)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -55,7 +56,7 @@ public static class ShardLocation
         return 2 * holders.Count(node.IsConnectedTo) > holders.Count;
     }
 
-    /// <summary>All shards, sites and volumes of the keyspace that a shard belongs to.</summary>
+    /// <summary>All Raft groups of the keyspace to which a shard belongs.</summary>
     public static IEnumerable<ShardId> ShardsOfKeyspace(this INodeClient node, ShardId shard)
     {
         ArgumentNullException.ThrowIfNull(node);

@@ -14,7 +14,9 @@ internal class SkippingClock : MemberClock
 
     private TimeSpan Now => GetElapsedTime(0);
 
-    /// <summary>Moves the clocks of a cluster's members ahead, after its shards' clocks have advanced.</summary>
+    /// <summary>
+    /// Moves the clocks of a cluster's members ahead, and then waits until the shards' replicated clocks have followed.
+    /// </summary>
     /// <param name="clocks">The members' clocks.</param>
     /// <param name="time">The time to skip.</param>
     /// <param name="waitForShards">Completes when every shard has applied an entry with the new date.</param>

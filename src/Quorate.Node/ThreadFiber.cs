@@ -3,10 +3,13 @@ using Quorate.Core;
 
 namespace Quorate.Node;
 
-/// <summary>A fiber that has its own thread. It runs only while its owner waits for it.</summary>
+/// <summary>
+/// A coroutine that is implemented with a thread of its own. That thread runs only while the owner is blocked in
+/// <see cref="Run"/> or <see cref="Dispose"/>.
+/// </summary>
 public sealed class ThreadFiber : IFiber
 {
-    private const int StackBytes = 4 * 1024 * 1024; // Scripts nest deeply.
+    private const int StackBytes = 4 * 1024 * 1024; // Lua scripts can recurse deeply.
 
     private readonly object _gate = new();
     private readonly Action _work;

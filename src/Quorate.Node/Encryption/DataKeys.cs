@@ -9,13 +9,19 @@ namespace Quorate.Node.Encryption;
 /// <summary>Fills a buffer with random bytes.</summary>
 public delegate void RandomBytes(Span<byte> buffer);
 
-/// <summary>The data keys of one data directory, from which the keys of its files are derived. Thread-safe.</summary>
+/// <summary>
+/// The data encryption keys of one data directory, which the operator's master key wraps. Each file key is derived from
+/// a data key, a random salt, and a role: a label that separates the uses of keys. Thread-safe.
+/// </summary>
 public sealed class DataKeys
 {
     /// <summary>The length of a data key.</summary>
     internal const int KeyBytes = 32;
 
-    /// <summary>The length of a file key's reference: the number of its data key, and a salt.</summary>
+    /// <summary>
+    /// The length of a key reference, which a file stores so that its key can be derived again: the index of the data
+    /// key, and the salt.
+    /// </summary>
     internal const int ReferenceBytes = sizeof(uint) + 32;
 
     private readonly FileKey?[] _shared = new FileKey?[byte.MaxValue + 1]; // Indexed by the last byte of the salt.
@@ -28,13 +34,13 @@ public sealed class DataKeys
     /// <summary>True if the master key is stored in the directory, which then counts as not encrypted.</summary>
     public bool IsThrowaway { get; internal init; }
 
-    /// <summary>The keys by their numbers. The last one encrypts.</summary>
+    /// <summary>The data keys, oldest first. New files use the last one.</summary>
     internal ImmutableArray<byte[]> All { get; }
 
     /// <summary>The source of salts and nonces.</summary>
     internal RandomBytes Random { get; }
 
-    /// <summary>Returns a view of the data directory, or of a part or copy of it, that encrypts and decrypts.</summary>
+    /// <summary>Wraps a file system, so that its files are encrypted and decrypted with these keys.</summary>
     public IFileSystem Unlock(IFileSystem files) => new EncryptedFileSystem(files, this);
 
     /// <summary>Derives a key from the newest data key and a new salt.</summary>
@@ -46,7 +52,7 @@ public sealed class DataKeys
         return Find(reference, role)!;
     }
 
-    /// <summary>Derives the key that a file names. Returns null if its data key is unknown.</summary>
+    /// <summary>Derives the file key for a stored reference. Returns null if its data key is unknown.</summary>
     internal FileKey? Find(ReadOnlySpan<byte> reference, string role)
     {
         uint number = BinaryPrimitives.ReadUInt32LittleEndian(reference);
@@ -54,8 +60,8 @@ public sealed class DataKeys
     }
 
     /// <summary>
-    /// Like <see cref="Find"/>, but caches recent keys, because a download reopens its chunk for each window. All
-    /// callers must pass the same role, and need not dispose of the key.
+    /// Like <see cref="Find"/>, but caches recent keys, because an S3 download reopens the object's file for each range
+    /// that it reads. All callers must pass the same role, and need not dispose of the key.
     /// </summary>
     internal FileKey? FindShared(ReadOnlySpan<byte> reference, string role)
     {

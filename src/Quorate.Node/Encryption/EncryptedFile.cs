@@ -15,7 +15,7 @@ namespace Quorate.Node.Encryption;
 /// <param name="keys">The directory's keys.</param>
 /// <param name="mode">How the file was opened.</param>
 /// <param name="hasLargePages">
-/// The page size of a new file. An existing file's header overrides it at the first read.
+/// True if a new file gets pages of 16 KiB instead of 4 KiB. An existing file's header overrides it at the first read.
 /// </param>
 internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bool hasLargePages) : IFile
 {
@@ -118,7 +118,7 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
     public void Dispose()
     {
         file.Dispose();
-        if (_lastPage is not null) { _key?.Dispose(); } // Readers share their keys.
+        if (_lastPage is not null) { _key?.Dispose(); } // A reader's key belongs to the cache in DataKeys.
     }
 
     private static bool IsHeader(ReadOnlySpan<byte> page) => page.Length == HeaderBytes && page.StartsWith(Magic)
@@ -195,7 +195,8 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
         return Interlocked.CompareExchange(ref _key, key, null) ?? key;
     }
 
-    // The receiver of a snapshot opens a file again for each piece.
+    // Returns the plaintext of the last, partial page. The file may already have data, because the receiver of a
+    // snapshot reopens it for each piece.
     private byte[] BeginWriting(long offset)
     {
         byte[] lastPage = new byte[DataBytes];

@@ -5,8 +5,9 @@ using Quorate.Replication;
 namespace Quorate.Node.Encryption;
 
 /// <summary>
-/// A data directory whose files are encrypted page by page, except those that are listed here. Keys do not depend on
-/// paths, so files can be renamed and linked.
+/// A data directory whose files are encrypted page by page, with two exceptions: the write-ahead log and manifests
+/// encrypt each record instead (<see cref="RecordCipher"/>), and a few metadata files without user data are not
+/// encrypted. Keys do not depend on paths, so files can be renamed and linked.
 /// </summary>
 internal sealed class EncryptedFileSystem(IFileSystem files, DataKeys keys) : ForwardingFileSystem(files)
 {

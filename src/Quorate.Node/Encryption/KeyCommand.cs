@@ -6,7 +6,10 @@ using Quorate.Node.Files;
 
 namespace Quorate.Node.Encryption;
 
-/// <summary>Runs a program that prints secrets. No shell takes part, and its time and output are limited.</summary>
+/// <summary>
+/// Runs the operator's program that prints encryption keys. It runs without a shell, and with limits on its time and
+/// output.
+/// </summary>
 internal static class KeyCommand
 {
     private const int MaxReasonLength = 1000;
@@ -15,10 +18,10 @@ internal static class KeyCommand
     // The attempts must take longer than 2 s, because systemd gives up after five starts within 10 s.
     private static readonly TimeSpan AttemptPause = TimeSpan.FromSeconds(1);
 
-    // A child that the program leaves in the background keeps its pipes open.
+    // How long output is read after the program has exited. A background child process may keep the pipes open.
     private static readonly TimeSpan OutputAfterExit = TimeSpan.FromSeconds(2);
 
-    /// <summary>Loads keys, and tries again for a few seconds while their service fails.</summary>
+    /// <summary>Loads keys, and retries a few times after a transient failure.</summary>
     /// <exception cref="MasterKeyException">The last attempt failed, or the settings are wrong.</exception>
     public static async Task<T> RetryAsync<T>(Func<T> load, CancellationToken stop)
     {
@@ -170,7 +173,7 @@ internal static class KeyCommand
                 length = await ReadAsync(errors, buffer, ended, cancellation).ConfigureAwait(false);
             }
 
-            // A key that is cut in two would not be recognized, so the cut is between words.
+            // The line is truncated between words, because HideKeys would not recognize and redact half of a key.
             if (line.Length > MaxReasonLength) { line = line[..Math.Max(0, line.LastIndexOf(' ', MaxReasonLength))]; }
             return line.Length == 0 ? "." : $": {line}";
         }

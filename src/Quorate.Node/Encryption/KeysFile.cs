@@ -9,11 +9,12 @@ namespace Quorate.Node.Encryption;
 
 /// <summary>
 /// The file "keys" of an encrypted data directory. Its lines are the format, the id of the master key, and the data
-/// keys, which that master key has encrypted together. A throwaway master key is stored as a fourth line.
+/// keys, wrapped by that master key. A development server generates a throwaway master key instead, and stores it in
+/// plaintext as a fourth line.
 /// </summary>
 public static class KeysFile
 {
-    /// <summary>The flags that supply the master keys, without their last word.</summary>
+    /// <summary>The prefix of the flags that supply the master keys, before <c>-file</c> or <c>-command</c>.</summary>
     public const string Flag = "--encryption-key";
 
     private const string Name = NodeCore.KeysFileName;
@@ -34,8 +35,8 @@ public static class KeysFile
             : null;
 
     /// <summary>
-    /// Encrypts a new directory with a random key that lies beside the data, and so protects nothing. Returns null if
-    /// the directory has data.
+    /// Encrypts a new directory with a random key that is stored in that directory, and so protects nothing. Returns
+    /// null if the directory has data, or if the system lacks AES-GCM.
     /// </summary>
     public static DataKeys? CreateThrowaway(IFileSystem directory)
     {
@@ -83,7 +84,8 @@ public static class KeysFile
         random ??= RandomNumberGenerator.Fill;
         if (found is null)
         {
-            // An interrupted first start may have left the file. A file of another program must not be replaced.
+            // An interrupted first start may have left the file. Reading it throws if it has another format, so that a
+            // file of another program is not replaced.
             if (directory.Exists(Name)) { CheckedText.Read(directory, Name); }
             return new(AddKey(directory, masters.Current, [], random), random);
         }

@@ -48,7 +48,7 @@ public sealed partial class MasterKeyException : IOException
     /// <summary>True if a key command has failed, which may succeed later with the same settings.</summary>
     internal bool IsTransient { get; private init; }
 
-    /// <summary>Creates the exception for such a failure.</summary>
+    /// <summary>Creates an exception for which <see cref="IsTransient"/> is true.</summary>
     internal static MasterKeyException Transient(string message) => new(message) { IsTransient = true };
 
     /// <summary>Removes from a text whatever looks like a key.</summary>
@@ -81,7 +81,7 @@ public sealed class MasterKeys
     public MasterKey Current => All[0];
 
     /// <summary>Reads the keys from a file or from a command. Returns null if neither is given.</summary>
-    /// <param name="flag">The flags without their last word, such as <c>--backup-key</c>, for messages.</param>
+    /// <param name="flag">The common prefix of the two flags, such as <c>--backup-key</c>, for messages.</param>
     /// <param name="file">The value of the flag that ends in <c>-file</c>.</param>
     /// <param name="command">The value of the flag that ends in <c>-command</c>.</param>
     /// <exception cref="MasterKeyException">Both are given, or the source yields no valid keys.</exception>
@@ -106,7 +106,8 @@ public sealed class MasterKeys
         }
         catch (MasterKeyException e) when (command is not null)
         {
-            throw MasterKeyException.Transient(e.Message); // A pipeline hides the exit code of its first program.
+            // The command may have failed despite exit code 0, as a shell pipeline does.
+            throw MasterKeyException.Transient(e.Message);
         }
         finally
         {

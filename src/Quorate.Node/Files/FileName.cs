@@ -5,8 +5,8 @@ using Quorate.Core;
 namespace Quorate.Node.Files;
 
 /// <summary>
-/// Tells whether a path still leads to an open file. Linux lets a process write and sync a file that was deleted or
-/// moved, although no later start will find it.
+/// The identity (device and inode) of an open file, which shows whether its path still leads to it. Linux lets a
+/// process write and sync a file that was deleted or moved, although the node would not find that file after a restart.
 /// </summary>
 internal sealed partial class FileName
 {

@@ -29,7 +29,10 @@ internal abstract class ForwardingFileSystem(IFileSystem files) : IFileSystem
 
     public virtual void SyncDirectory(string directory) => files.SyncDirectory(directory);
 
-    /// <summary>Passes calls on to another file. It refuses to allocate, so every byte goes through a write.</summary>
+    /// <summary>
+    /// Passes calls on to another file. It does not forward <see cref="IFile.TryAllocate"/>, so no space is
+    /// preallocated past a subclass's <see cref="Write"/>.
+    /// </summary>
     protected abstract class ForwardingFile(IFile file) : IFile
     {
         public string Path => file.Path;

@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Node.Files;
 
 /// <summary>
-/// The data directory as volumes see it. Their files bypass the log and its admission control, so this class refuses
-/// their writes before they use up the reserve that the log needs.
+/// A file system that refuses writes while the disk is nearly full. It is for volumes, the shards that store large S3
+/// objects as files. Those files bypass the Raft log and its admission control, and must not use up the space that is
+/// reserved for the log.
 /// </summary>
 /// <param name="files">The data directory.</param>
 /// <param name="admits">Returns true if there is room for a write of the given size.</param>

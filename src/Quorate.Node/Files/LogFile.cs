@@ -3,8 +3,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Quorate.Node.Files;
 
 /// <summary>
-/// A segment of the log. Its sync fails if the file was deleted, moved or replaced, so that no write to it is
-/// acknowledged.
+/// A segment of the write-ahead log. Its sync fails if the file was deleted, moved or replaced, so that no write to it
+/// is acknowledged.
 /// </summary>
 internal sealed class LogFile : RealFile
 {

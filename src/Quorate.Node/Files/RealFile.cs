@@ -92,8 +92,9 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
             return;
         }
 
-        // A table that reached the disk in one burst would stall the log's fsyncs for tens of milliseconds. This call
-        // does not wait, so it consumes no error that Sync must report, and its own failure is harmless.
+        // This starts the writeback early. An SSTable that reached the disk in one burst would stall the log's fsyncs
+        // for tens of milliseconds. This call does not wait, so it consumes no error that Sync must report, and its own
+        // failure is harmless.
         long end = (offset + bytes.Length) / WritebackBytes * WritebackBytes;
         if (end > offset && StartsWriteback) { _ = Libc.SyncRange(handle, offset: 0, end, Libc.StartWriting); }
     }
@@ -108,8 +109,9 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
     {
         if (!Platform.HasFileAllocation || Libc.Allocate(handle, mode: 0, offset: 0, length) != 0) { return false; }
 
-        // This caches the file in single pages without reading the disk. Large writes would create large folios, which
-        // each later write dirties as a whole. It takes tens of milliseconds, for which the log must not wait.
+        // Prefetching the unwritten blocks fills the page cache with single pages, without disk reads. Large writes
+        // would otherwise create multi-page cache units (folios), which each later write dirties as a whole. The
+        // prefetch takes tens of milliseconds, so it runs on the thread pool.
         bool isHeld = false;
         handle.DangerousAddRef(ref isHeld);
         ThreadPool.UnsafeQueueUserWorkItem(

@@ -21,7 +21,10 @@ public readonly record struct DiskSpace(long TotalBytes, long FreeBytes)
     /// <summary>Below this many free inodes, the disk is nearly full.</summary>
     public long ReservedInodes => Math.Min(4096, TotalInodes / 4);
 
-    /// <summary>The free bytes, or less if a smaller share of the inodes is left above their reserve.</summary>
+    /// <summary>
+    /// The free bytes, capped so that their share of the disk does not exceed the share of inodes that are free beyond
+    /// <see cref="ReservedInodes"/>.
+    /// </summary>
     public long UsableBytes => TotalInodes == 0 ? FreeBytes : Math.Min(
         FreeBytes, (long)((double)TotalBytes * Math.Max(0, FreeInodes - ReservedInodes) / TotalInodes));
 }
@@ -106,7 +109,7 @@ public sealed class RealFileSystem : IFileSystem
     }
 
     /// <inheritdoc/>
-    public bool ReadsWait => Platform.HasFileAdvice && _waits.AreFrequent; // Without advice, nothing is prefetched.
+    public bool ReadsWait => Platform.HasFileAdvice && _waits.AreFrequent; // Prefetching needs posix_fadvise.
 
     /// <summary>Absolute path of the data directory.</summary>
     public string Root => _root;
@@ -203,7 +206,7 @@ public sealed class RealFileSystem : IFileSystem
             CreateDirectory(path);
         }
 
-        // Every start comes here, so this also restricts the directories that earlier releases created.
+        // The node calls this method at every start, so this also restricts directories that earlier releases created.
         if (path.Split('/')[0] is not ("" or ".") and var top) { RestrictToOwner(top); }
     }
 
@@ -296,7 +299,7 @@ public sealed class RealFileSystem : IFileSystem
         }
     }
 
-    // The root may be a mount point that all users can enter, so each of its entries protects itself.
+    // The root may be a mount point that all users can enter, so each top-level entry gets owner-only permissions.
     private void RestrictToOwner(string name)
     {
         if (Platform.IsWindows) { return; }

@@ -6,25 +6,25 @@ using Quorate.Core;
 namespace Quorate.Node.Files;
 
 /// <summary>
-/// Holds an emergency reserve where no other program can take it: bytes in one file, and inodes in a few empty ones. A
-/// write that finds the disk full deletes one of them and tries again, so the node can still log, flush and purge a
-/// deletion. Any thread.
+/// Ballast files that keep disk space from other programs: bytes in one file, and inodes in a few empty ones. A write
+/// that finds the disk full deletes one of them and retries, so that the node can still log a deletion, flush it and
+/// compact it. Thread-safe.
 /// </summary>
 /// <param name="root">The data directory.</param>
-/// <param name="create">Creates a file with so many bytes. It returns false if there is no room. For tests.</param>
+/// <param name="create">Creates a file of the given size. It returns false if there is no room. For tests.</param>
 internal sealed class ReserveFile(string root, Func<string, long, bool>? create = null)
 {
     public const string FileName = "RESERVE";
     public const string InodeDirectory = "RESERVE-INODES";
 
     private const long StepBytes = 1024 * 1024;
-    private const long MaxBytes = 32 * StepBytes; // A flush and the purge of one table.
+    private const long MaxBytes = 32 * StepBytes; // Enough for a flush and the compaction of one table.
     private const int MaxInodes = 16;
 
     private readonly string _path = Path.Combine(root, FileName);
     private readonly Func<string, long, bool> _create = create ?? TryCreate;
     private readonly Lock _gate = new();
-    private long _bytes; // The files of an earlier run count as missing until they are replaced.
+    private long _bytes; // The reserved bytes. A file from an earlier run does not count until it is recreated.
     private int _inodes;
     private bool _wasRefused;
     private volatile int _releases;
@@ -48,7 +48,8 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
             long wanted = Math.Min(MaxBytes, reserve / 2) / StepBytes * StepBytes;
             int inodes = (int)Math.Min(MaxInodes, space.ReservedInodes / 2);
 
-            // The file system does not count a user's quota in its free space. Only a trial shows that there is room.
+            // The file system does not count a user's quota in its free space. After a refused write, only a trial
+            // allocation shows that there is room again.
             if (_wasRefused && space.FreeBytes >= reserve)
             {
                 _wasRefused = !TryHold(2 * wanted, 2 * inodes);
@@ -98,7 +99,8 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
         }
         catch (Exception e) when (DiskExceptions.IsDiskError(e))
         {
-            return DiskExceptions.FaultOf(e.HResult) != DiskFault.Full; // Other errors must not refuse writes.
+            // Other errors must not make the disk count as full.
+            return DiskExceptions.FaultOf(e.HResult) != DiskFault.Full;
         }
     }
 

@@ -16,8 +16,8 @@ internal sealed class SavedTextException(Encoding encoding, long line)
 }
 
 /// <summary>
-/// Reads text as editors and shells save it: in UTF-8, UTF-16 or UTF-32, with or without a byte order mark. Values that
-/// may be binary must not pass through here.
+/// Decodes text files in the encodings that editors and shells write: UTF-8, UTF-16 or UTF-32, with or without a byte
+/// order mark. Values that may be binary must not pass through here.
 /// </summary>
 internal static class SavedText
 {
@@ -25,7 +25,7 @@ internal static class SavedText
     private static readonly UnicodeEncoding Little = new(false, byteOrderMark: true, throwOnInvalidBytes: true);
     private static readonly UnicodeEncoding Big = new(true, byteOrderMark: true, throwOnInvalidBytes: true);
 
-    // The mark of UTF-32 begins with that of UTF-16.
+    // UTF-32 is tested first, because its byte order mark begins with that of UTF-16.
     private static readonly Encoding[] Marked =
         [Utf8, new UTF32Encoding(false, byteOrderMark: true, throwOnInvalidCharacters: true), Little, Big];
 

@@ -61,7 +61,8 @@ internal sealed class SavedTextStream(Stream input) : Stream
         base.Dispose(disposing);
     }
 
-    // It waits for more bytes only inside a mark, so that a short line from a terminal is passed on at once.
+    // Detects the encoding. It reads further only while the bytes so far could begin a byte order mark, so that a short
+    // line from a terminal is passed on at once.
     private ReadOnlyMemory<byte> Begin()
     {
         _hasBegun = true;

@@ -6,12 +6,13 @@ using Quorate.Storage.Wal;
 namespace Quorate.Node.Health;
 
 /// <summary>
-/// Stops the node when a file that its next start needs was deleted, moved or replaced. <see cref="LogFile"/> checks
-/// the segment in use with every sync; this class checks the other files, also on an idle member.
+/// Stops the node when a file that it needs for a restart is missing. For some immutable files it also detects a
+/// replacement. <see cref="LogFile"/> checks the segment in use with every sync; this class checks the other files,
+/// also on an idle member.
 /// </summary>
 /// <param name="root">The data directory.</param>
-/// <param name="core">Knows the files of the replicas.</param>
-/// <param name="log">Knows the log's segments.</param>
+/// <param name="core">Lists the files that the replicas need.</param>
+/// <param name="log">Lists the segments of the write-ahead log.</param>
 /// <param name="fail">Stops the node.</param>
 internal sealed class DirectoryMonitor(string root, NodeCore core, WriteAheadLog log, Action<Exception> fail)
     : IDisposable

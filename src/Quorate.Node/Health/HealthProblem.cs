@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Quorate.Node.Health;
 
-/// <summary>A reason why a running member is not healthy. Pages, commands and metrics report these.</summary>
+/// <summary>A reason why a running member is not healthy. Health endpoints, the CLI and metrics report these.</summary>
 /// <param name="Check">The name of the check that fails.</param>
 /// <param name="Reason">What is wrong. Anonymous clients read it, so it has no paths and no data.</param>
 /// <param name="Keyspace">The only keyspace that is affected; null if the whole member is.</param>
@@ -24,8 +24,9 @@ public sealed record HealthProblem(string Check, string Reason, string? Keyspace
     public const string Quota = "quota";
 
     /// <summary>
-    /// True while the problem has not made a request fail yet. Only <c>/health</c> ignores it then, as etcd's ignores a
-    /// full keyspace until a write raises the alarm. Scripts wait for that page after they restart a full member.
+    /// True while the problem has not made a request fail yet. The <c>/health</c> endpoint ignores such a problem, just
+    /// as etcd reports a full database only once a write has raised the alarm. Scripts wait for that endpoint after
+    /// they restart a member whose disk is full.
     /// </summary>
     public bool IsLatent { get; init; }
 

@@ -9,10 +9,11 @@ namespace Quorate.Node.Health;
 internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceMonitor space, Supervisor tasks, INodeLog log)
 {
     private readonly (long Turns, int Seconds)[] _progress = new (long, int)[loops.All.Length];
-    // This counts checks instead of time, so a suspended process does not look stalled.
+    // The longest time for which an event loop has made no progress. It counts checks instead of reading a clock, so a
+    // suspended process does not look stalled.
     private volatile int _secondsWithoutTurn;
 
-    /// <summary>The checks that doors have added.</summary>
+    /// <summary>The checks that the protocol servers (doors) have added.</summary>
     public ConcurrentQueue<Func<IEnumerable<HealthProblem>>> DoorChecks { get; } = new();
 
     /// <summary>Returns the current problems. Any thread.</summary>
@@ -47,7 +48,9 @@ internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceMonitor sp
         return problems;
     }
 
-    /// <summary>Checks that each loop runs, which a read from a stalled disk prevents. Called once a second.</summary>
+    /// <summary>
+    /// Checks that each event loop makes progress. A read from a hanging disk can block one. Called once a second.
+    /// </summary>
     public void CheckLoops()
     {
         foreach (NodeLoop loop in loops.All)

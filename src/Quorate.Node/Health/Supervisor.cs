@@ -10,14 +10,14 @@ namespace Quorate.Node.Health;
 public sealed record TaskFailures(string Name, long Count, string LastError, bool IsFailing);
 
 /// <summary>
-/// Runs the background tasks of a server. It logs each failure, restarts the task after a pause that doubles, and
+/// Runs the background tasks of a server. It logs failures, restarts a failed task with exponential backoff, and
 /// reports the task to health checks and metrics. Thread-safe.
 /// </summary>
 /// <remarks>
 /// The threads that own the log, the replicas and the peer links are not restarted, because their state cannot be
 /// trusted after a failure. They end the node with a <see cref="FatalError"/>.
 /// </remarks>
-/// <param name="log">Gets a line for each failure.</param>
+/// <param name="log">Receives the failures, at most one per task every ten seconds.</param>
 /// <param name="time">Measures the pauses.</param>
 public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
 {
@@ -35,7 +35,10 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
     private readonly LineLimiter _limiter = new(TimeSpan.FromSeconds(10));
     private volatile bool _isDisposed;
 
-    /// <summary>The supervisor for a door outside a server, as in a simulation. It lets exceptions propagate.</summary>
+    /// <summary>
+    /// The supervisor for a protocol server that runs without a real node, as in a simulation. It lets exceptions
+    /// propagate.
+    /// </summary>
     public static Supervisor None { get; } = new(NoLog.Instance, MemberClock.Real) { _isDisposed = true };
 
     /// <summary>The tasks that have ever failed, ordered by name.</summary>
@@ -92,7 +95,7 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
         return timer;
     }
 
-    /// <summary>Logs and counts a failure of a task that continues by itself.</summary>
+    /// <summary>Logs and counts a failure of a task that handles its own retries.</summary>
     /// <param name="name">As for <see cref="RunAsync"/>.</param>
     /// <param name="failure">The exception.</param>
     /// <param name="subject">What the task was working on, for the log.</param>
@@ -122,7 +125,9 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
     }
 
     /// <summary>Stops restarting tasks.</summary>
-    /// <remarks>A node that ends cancels its tasks' calls, so a cancellation no longer counts as a failure.</remarks>
+    /// <remarks>
+    /// A stopping node cancels the calls that tasks make to it, so a cancellation no longer counts as a failure.
+    /// </remarks>
     public void Dispose() => _isDisposed = true;
 
     private TimeSpan Count(string name, Exception failure)

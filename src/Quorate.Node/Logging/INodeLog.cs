@@ -28,8 +28,7 @@ public readonly record struct LogField(string Key, string Value)
 }
 
 /// <summary>
-/// Receives one log message for each change of state. It is thread-safe, never throws, and never waits for the log's
-/// reader.
+/// Receives one log message for each change of state. It is thread-safe, never throws, and never blocks on its output.
 /// </summary>
 public interface INodeLog
 {

@@ -3,7 +3,8 @@ namespace Quorate.Node.Logging;
 /// <summary>Limits log lines that a remote party can cause to one per key and interval. Thread-safe.</summary>
 public sealed class LineLimiter
 {
-    // A key names an event and a configured peer, and never has remote text. This limit only guards against a bug.
+    // A key names an event and a configured peer, and must not contain text from a remote party. This limit only guards
+    // against a bug.
     private const int MaxKeys = 1000;
 
     private readonly Lock _gate = new();

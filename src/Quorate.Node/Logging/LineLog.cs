@@ -19,7 +19,7 @@ public enum LogFormat
 }
 
 /// <summary>
-/// Writes log lines to streams, such as standard error or files, on its own thread, so that a stuck reader blocks no
+/// Writes log lines to streams, such as standard error or files, on its own thread, so that a blocked stream blocks no
 /// caller. While <see cref="MaxWaiting"/> lines are queued, new ones are dropped and counted.
 /// </summary>
 public sealed class LineLog : INodeLog, IDisposable

@@ -3,11 +3,14 @@ using Quorate.Core;
 namespace Quorate.Node.Loop;
 
 // Records when a shard's latest entries were appended, synced, committed and applied on this node. The ring grows when
-// many entries are uncommitted, and when a caller first asks for the times of an entry. Loop only.
+// many entries are uncommitted, and when a caller first asks for the times of an entry. Only the shard's event loop
+// uses it.
 internal sealed class EntryTimes
 {
     public const int MaxInFlight = 1024;
-    public const int Remembered = 4096; // Half a second of a busy shard, in 128 KiB. Callers ask within that time.
+
+    // The ring's size once it is queried: half a second of a busy shard, in 128 KiB.
+    public const int Remembered = 4096;
 
     // The length is a power of two. The ring has the stamps of the last entries up to _logged, at index modulo length.
     private Stamps[] _ring = new Stamps[16];
@@ -18,7 +21,7 @@ internal sealed class EntryTimes
     private ulong _committed;
     private ulong _applied;
 
-    // Records the log's progress. All events of one turn get the same timestamp.
+    // Records the log's progress. All events of one loop iteration get the same timestamp.
     public void Note(long now, LogIndex last, LogIndex durable, LogIndex commit)
     {
         // Entries that replace a truncated suffix get new timestamps.

@@ -14,19 +14,22 @@ internal enum InboxKind : byte
     Call,
 }
 
-/// <summary>One thing for a loop to do. It is a struct, so that posting allocates nothing.</summary>
+/// <summary>A work item for an event loop. It is a struct, so that posting allocates nothing.</summary>
 /// <param name="Kind">Decides which of the other fields are used.</param>
 /// <param name="Subject">The request, link, batch, job, action or call.</param>
 /// <param name="Detail">The connection of a frame, or the failure of a job.</param>
 /// <param name="Frame">A peer's frame.</param>
-/// <param name="Share">The bytes of that frame that this loop releases at the link.</param>
+/// <param name="Share">
+/// This loop's share of the frame's bytes, which it returns to the link's receive limit afterwards.
+/// </param>
 internal readonly record struct InboxItem(
     InboxKind Kind, object? Subject = null, object? Detail = null, ReadOnlyMemory<byte> Frame = default, int Share = 0);
 
 /// <summary>
-/// The queue of work for one loop. Any thread may post, and a turn takes all items at once. The inbox also decides
-/// which thread runs the loop: its own, a helper (a thread that brings work and runs the turn itself), or none during a
-/// control turn.
+/// The work queue of one event loop. Any thread may post, and each iteration of the loop (a turn) takes all items at
+/// once. The inbox also decides which thread runs the loop: its own thread, or a helper, which is a posting thread that
+/// runs the idle loop itself to save a wake-up. No thread runs it while it is paused, so that the system loop (loop 0)
+/// can access its replicas.
 /// </summary>
 /// <remarks>
 /// Requests are limited here, and frames by their links. All other items are limited by what the loop has started.
@@ -51,8 +54,8 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     private bool _isHelped;
     private bool _loopSleeps; // The loop's thread waits in Take for items, and no post has woken it yet.
     private bool _isLoopNeeded; // The loop's own thread runs the next turn, so no thread may become the helper.
-    private bool _mustPause; // From TryPause until Resume. No turn begins meanwhile, except an owed one.
-    private bool _isTurnOwed; // A series of control turns must not starve the loop.
+    private bool _mustPause; // From TryPause until Resume. No turn begins meanwhile, unless _isTurnOwed.
+    private bool _isTurnOwed; // The loop gets one turn after each pause, so repeated pauses cannot starve it.
     private bool _owesPauseNotice; // TryPause has failed, and Paused has not been called yet.
     private volatile bool _isClosed; // Never becomes false again.
 
@@ -136,9 +139,10 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     }
 
     /// <summary>
-    /// Posts this loop's durable batches, and returns true if the caller must help. The sync thread helps only with a
-    /// small batch, because it should sync the next ones while a large one is applied. It accepts more if it
-    /// <paramref name="hasTime"/>: no batch waits for it, and the turn is likely to apply nothing.
+    /// Posts this loop's durable log batches, and returns true if the caller must run the turn. The sync thread runs it
+    /// only for a small batch, because it should sync the next ones while a large one is applied. The size limit is
+    /// higher if <paramref name="hasTime"/> is true, which means that no batch waits for an fsync and the turn is
+    /// likely to apply nothing.
     /// </summary>
     public bool PostPersisted(List<LogBatch> batches, int loop, bool mayHelp, bool isDeferred, bool hasTime)
     {
@@ -159,7 +163,9 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
-    /// <summary>Posts a frame, and returns true if the caller must help, which it does only with a small one.</summary>
+    /// <summary>
+    /// Posts a peer's frame. Returns true if the caller must run the turn, which needs a small frame.
+    /// </summary>
     public bool PostFrame(in InboxItem item, bool mayHelp)
     {
         lock (_gate)
@@ -171,7 +177,10 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
-    /// <summary>Follows deferred posts. Returns true if the caller must help, and otherwise wakes the loop.</summary>
+    /// <summary>
+    /// Call it after posts that did not wake the loop. Returns true if the caller must run the turn, and otherwise
+    /// wakes the loop if items are waiting.
+    /// </summary>
     public bool HelpOrWake(bool mayHelp)
     {
         lock (_gate)
@@ -270,7 +279,8 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
-    // Only data loops pause, so the lock of a data loop's inbox always precedes that of the system loop's.
+    // Paused posts to the system loop's inbox while this lock is held. The system loop never pauses, so the locks are
+    // never taken in the opposite order.
     private void NoticePause()
     {
         if (!_owesPauseNotice) { return; }

@@ -4,8 +4,9 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /// <summary>
-/// Limits the requests that wait in an inbox. The system shards have an allowance of their own. Of the last quarter of
-/// the other allowance, each keyspace gets only a small part, so one keyspace cannot shut out the rest.
+/// Limits the requests that wait in an inbox. The system shards (the cluster's metadata and the keyspace
+/// <c>default</c>) have one budget, and all other shards share a second one. Once that is three quarters full, each
+/// keyspace may add only a sixteenth of it, so that one keyspace cannot lock out the others.
 /// </summary>
 internal sealed class InboxLimits(int maxRequests, long maxBytes)
 {

@@ -4,10 +4,11 @@ namespace Quorate.Node.Loop;
  * Chooses the thread that runs the continuation of a completed request, if its caller only writes a reply
  * (DoorThread.Caller).
  *
- * A thread that runs a turn in place of the loop (NodeLoop.Help) runs such continuations itself, as soon as it has
- * released the loop, so no other thread need wake up. A door's thread keeps up to 64, because its job is to serve
- * clients. Any other thread keeps only the first, and the thread pool runs the rest in parallel. The replies to several
- * writes all go to the pool, as a group.
+ * A thread that runs an iteration (a turn) of an event loop in place of the loop's own thread (NodeLoop.Help) runs such
+ * continuations itself after it has released the loop, so no other thread need wake up. A protocol server's thread
+ * (DoorThread.IsLent) keeps up to 64, because its job is to serve clients. Any other thread keeps only the first, and
+ * the thread pool runs the rest in parallel. If such a thread completes several writes, all their replies go to the
+ * pool in groups.
  *
  * A reply may have to read from the disk, and a peer's reader or the sync thread should not wait for that. After one
  * such wait, these threads leave the replies to reads to the pool for a second.
@@ -45,7 +46,7 @@ internal static class InlineReplies
     private static Group? _group;
 
     [ThreadStatic]
-    private static bool _keepsWrite; // The thread is not lent, and the only reply that it has kept is that of a write.
+    private static bool _keepsWrite; // This is not a protocol server's thread, and it has kept one reply, to a write.
 
     // The replies that this thread has yet to write go to the pool, so that they do not wait for the turn.
     public static void BeginHelp()
@@ -63,7 +64,8 @@ internal static class InlineReplies
         bool mayGroup = !mayRead && !DoorThread.IsLent && _isInTurn;
         if (mayGroup && _keepsWrite)
         {
-            // If this reply were sent ahead of the others, its client's next write would get an entry of its own.
+            // The kept reply joins the group too. If it were sent earlier, its client's next write would not be batched
+            // with the others into one log entry.
             _keepsWrite = false;
             TryGroup(all[0]);
             all.Clear();

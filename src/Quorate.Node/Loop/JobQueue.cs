@@ -4,9 +4,9 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /*
- * Decides which job runs next, on one thread more than `threads`. Jobs of the system shards go first, and the other
- * keyspaces take turns. Those leave the extra thread to the system shards, and compactions leave a thread to flushes.
- * Not thread-safe.
+ * Schedules background jobs on `threads` + 1 threads. Jobs of the system shards (the cluster's metadata and the
+ * keyspace `default`) go first. The other keyspaces are served round-robin, on at most `threads` threads. If that is
+ * more than one, their compactions leave one of them free for flushes. Not thread-safe.
  */
 internal sealed class JobQueue(int threads)
 {
@@ -49,7 +49,7 @@ internal sealed class JobQueue(int threads)
     private Lane LaneOf(NodeJob job) =>
         job.IsSystem ? (job.IsMerge ? _systemCompactions : _systemJobs) : (job.IsMerge ? _compactions : _jobs);
 
-    // Keyspaces take turns, and each keeps the order of its own jobs.
+    // One class of jobs. It serves keyspaces round-robin, and each keyspace's jobs in FIFO order.
     private sealed class Lane
     {
         private readonly Dictionary<ShardId, Queue<NodeJob>> _byKeyspace = [];

@@ -2,8 +2,8 @@ namespace Quorate.Node.Loop;
 
 /*
  * A rate limiter for the writes of compactions, like RocksDB's RateLimiter. A thread runs a job through Run, and each
- * file write on that thread then waits in Take. The log's segment job is limited too. Flushes and the log's own writes
- * are never limited.
+ * file write on that thread then waits in Take. The job that preallocates log segments is limited too. Flushes and the
+ * log's own writes are never limited.
  */
 internal sealed class JobRateLimiter : IDisposable
 {
@@ -41,7 +41,7 @@ internal sealed class JobRateLimiter : IDisposable
 
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 
-    // Releases the lock until it is pulsed, or until that many milliseconds have passed on the clock.
+    // Waits like Monitor.Wait, with a timeout in milliseconds on Clock. Tests replace it.
     public Func<object, int, bool> Wait { get; init; } = Monitor.Wait;
 
     // The bytes per second that compactions may write now. It is reported as unlimited while none is writing.

@@ -4,7 +4,7 @@ namespace Quorate.Node.Loop;
 
 // The threads for background jobs: flushes, compactions and snapshot files. NodeCore bounds the number of jobs,
 // JobQueue orders them, and JobRateLimiter limits the write rate of compactions. There are `count` threads, and one
-// more that is reserved for the system shards.
+// more that is reserved for the system shards (the cluster's metadata and the keyspace `default`).
 internal sealed class JobThreads
 {
     private readonly object _gate = new();

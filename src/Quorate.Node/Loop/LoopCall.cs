@@ -1,9 +1,9 @@
 namespace Quorate.Node.Loop;
 
-/// <summary>A function that runs on a loop while its caller waits.</summary>
+/// <summary>A function that runs on an event loop while its caller waits.</summary>
 internal interface ILoopCall
 {
-    /// <summary>True if it runs in a control turn.</summary>
+    /// <summary>True if all other loops must pause while it runs, so that it may access any replica.</summary>
     bool NeedsControl { get; }
 
     void Run();

@@ -4,7 +4,9 @@ using Quorate.Replication;
 
 namespace Quorate.Node.Loop;
 
-/// <summary>Copies the statuses of a loop's shards into the table that doors read, at a limited rate.</summary>
+/// <summary>
+/// Copies the statuses of an event loop's shards into the table that other threads read, at a limited rate.
+/// </summary>
 internal sealed class LoopStatuses(ConcurrentDictionary<ShardId, ShardStatus> published, TurnTimes times)
 {
     private const int StatusesPerTick = 8; // If more statuses change, they are published less often.

@@ -7,18 +7,19 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /// <summary>
-/// Runs one <see cref="ShardLoop"/>. A turn takes all items from the inbox, runs the due ticks, passes the items to the
-/// ShardLoop and flushes it. The loop's own thread runs the turn or, while that thread sleeps, a helper: the thread
-/// that brings the work.
+/// The event loop that runs one <see cref="ShardLoop"/>. Each iteration (a turn) takes all items from the inbox, runs
+/// the due Raft ticks, passes the items to the ShardLoop and flushes its output. The loop's own thread runs the turn
+/// or, while that thread sleeps, a helper: the thread that posts the work. Loop 0 is the system loop, which has the
+/// cluster's metadata and the keyspace <c>default</c>. The others are data loops.
 /// </summary>
 internal sealed class NodeLoop : INodeHost
 {
-    // A loop without a turn for this long is stalled. An idle loop has ten turns a second.
+    // A loop without a turn for this long is stalled. By default, even an idle loop has about ten turns a second.
     public const int StallSeconds = 5;
 
     private const int MaxTurnsAtDoor = 8;
-    private const int TurnsPerSample = 13; // A prime, because turns repeat in short cycles.
-    private const int TicksAfterJob = 10; // A job's successor often starts at the next tick.
+    private const int TurnsPerSample = 13; // For CPU time. A prime, because turns repeat in short cycles.
+    private const int TicksAfterJob = 10; // A finished background job often starts another at a later tick.
 
     private readonly NodeLoops _loops;
     private readonly LargeCommandTurn _largeTurn;
@@ -34,7 +35,7 @@ internal sealed class NodeLoop : INodeHost
     private long _stallsAt = long.MaxValue; // When the loop counts as stalled, in Environment.TickCount64.
     private long _cpuTicks;
     private TimeSpan _owedSleep;
-    private int _jobTicks; // The remaining ticks of TicksAfterJob, which are not postponed.
+    private int _jobTicks; // The remaining ticks of TicksAfterJob, during which an idle loop may not delay ticks.
 
     public NodeLoop(NodeLoops loops, int index, NodeRuntimeOptions options, LargeCommandTurn largeTurn)
     {
@@ -100,7 +101,9 @@ internal sealed class NodeLoop : INodeHost
 
     public void Post(Action action) => Inbox.Post(new(InboxKind.Action, action));
 
-    /// <summary>Calls a function in a turn of this loop, or in a control turn.</summary>
+    /// <summary>
+    /// Calls a function in a turn of this loop, with all data loops paused if <paramref name="needsControl"/> is true.
+    /// </summary>
     /// <exception cref="OperationCanceledException">The loop ended before it completed the call.</exception>
     public Task<T> CallAsync<T>(Func<T> function, bool needsControl = false)
     {
@@ -109,7 +112,10 @@ internal sealed class NodeLoop : INodeHost
         return call.Task;
     }
 
-    /// <summary>Runs the turn that the inbox has granted. A lent thread first submits its other requests.</summary>
+    /// <summary>
+    /// Runs the turn that the inbox has granted to this thread. A protocol server's thread postpones it until it has
+    /// submitted its other requests (<see cref="DoorThread.DoOwed"/>).
+    /// </summary>
     public void HelpSoon()
     {
         if (!DoorThread.TryOwe(this)) { Help(); }
@@ -191,7 +197,7 @@ internal sealed class NodeLoop : INodeHost
 
     void INodeHost.Resume()
     {
-        // The control turn may have added or removed a replica, and doors expect its status at once.
+        // The system loop may have added or removed a replica during the pause, so the statuses are published at once.
         _statuses.Publish(_loop);
         Inbox.Resume();
     }

@@ -9,8 +9,9 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /// <summary>
-/// The loops of a node, and the parts that they share. It routes each frame, durable batch and finished job to its
-/// loop. Any thread may call it.
+/// The event loops of a node, and the parts that they share. It routes each peer frame, durable log batch and finished
+/// job to its loop. Loop 0, the system loop, has the cluster's metadata and the keyspace <c>default</c>, and the data
+/// loops have the other shards. Any thread may call it.
 /// </summary>
 internal sealed class NodeLoops : IPeerReceiver
 {
@@ -76,7 +77,7 @@ internal sealed class NodeLoops : IPeerReceiver
     }
 
     /// <summary>
-    /// Returns a shard's loop; null if the shard has had no replica here and several loops could get it.
+    /// Returns a shard's loop; null if the node has several loops and has not assigned the shard to one.
     /// </summary>
     public NodeLoop? Of(ShardId shard) => Core.LoopOf(shard) is { } loop ? All[loop.Index] : null;
 
@@ -115,7 +116,8 @@ internal sealed class NodeLoops : IPeerReceiver
         uint loops = 0;
         foreach (LogBatch batch in batches) { loops |= 1u << batch.Loop; }
 
-        // A member without peers applies a batch in the turn that learns of its fsync. A follower only acknowledges it.
+        // A member without peers applies a batch as soon as it is durable. With peers, the loop often only sends an
+        // acknowledgement, so the sync thread has time to run it if no other batch waits.
         bool hasTime = loops == 1 && !Network.Links.IsEmpty && Sync.Waiting.Batches == 0;
         while (loops != 0)
         {
@@ -128,7 +130,8 @@ internal sealed class NodeLoops : IPeerReceiver
         }
     }
 
-    // A connection's reader never runs a data loop either. Each loop releases its share of the frame's bytes.
+    // A connection's reader never runs a data loop either. A frame may concern several loops, and each returns its
+    // share of the frame's bytes to the link's receive limit.
     void IPeerReceiver.Received(PeerLink link, PeerConnection connection, ReadOnlyMemory<byte> frame)
     {
         long heardAt = connection.HeardAt;

@@ -6,7 +6,7 @@ using Quorate.Replication;
 
 namespace Quorate.Node.Loop;
 
-// A request that the loop has taken and NodeCore has not completed yet. The loop keeps these in a list, so that a
+// A request that an event loop has taken and NodeCore has not completed yet. The loop keeps these in a list, so that a
 // failed node can report an unknown outcome to their callers without using the broken NodeCore.
 internal interface IPendingRequest
 {
@@ -17,7 +17,8 @@ internal interface IPendingRequest
     void Abandon(RequestOutcome outcome);
 }
 
-// An intrusive doubly linked list. A request is in at most one list, and has no links outside it. Loop only.
+// An intrusive doubly linked list. A request is in at most one list, and its Next and Previous are null otherwise. Only
+// its event loop uses the list.
 internal sealed class PendingList
 {
     private IPendingRequest? _first;
@@ -48,8 +49,9 @@ internal sealed class PendingList
 
 /*
  * A proposal in flight. Each request is its own value-task source, so it is one object and needs no Task. Either the
- * loop or the caller's cancellation completes it, whichever comes first. Continuations never run within a turn. They
- * run on the thread pool or, if they only write a reply, on a thread that has helped the loop (InlineReplies).
+ * loop or the caller's cancellation completes it, whichever comes first. Continuations never run inside the event loop.
+ * They run on the thread pool or, if they only write a reply, on a thread that has just run the loop in place of the
+ * loop's own (InlineReplies).
  *
  * The object is reused once its caller has taken the result, but only if nothing else can refer to it: the loop has
  * completed it, no queue of NodeCore holds it (IsHeld), and its cancellation callback was unregistered before it began.
@@ -77,7 +79,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
 
     public ValueTask<ProposeResult> Task => new(this, _source.Version);
 
-    // The timestamp of the turn in which the loop took the request; 0 until then.
+    // The timestamp of the iteration in which the loop took the request; 0 until then.
     public long Taken { get; set; }
 
     public void Begin(ShardId shard, ReadOnlyMemory<byte> command, ProposalBuffers? buffers, CancellationToken token)
@@ -135,7 +137,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
         Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>> elsewhere, OrphanedProposal command,
         Task<bool>? predecessor)
     {
-        await System.Threading.Tasks.Task.Yield(); // The loop must not wait for doors.
+        await System.Threading.Tasks.Task.Yield(); // The forwarding must not run on the event loop.
         ProposeResult result = predecessor is null || await predecessor.ConfigureAwait(false)
             ? await elsewhere(command, _cancellation.Token).ConfigureAwait(false)
             : new(command.WasSent ? RequestOutcome.Unknown : RequestOutcome.NoShard, default);
@@ -307,7 +309,8 @@ internal sealed class SpareRequests<T>
     }
 }
 
-// NodeCore completes this request, at the latest when it is closed. If a loop has failed, the process exits.
+// A leadership transfer. NodeCore completes it, at the latest when it is closed. If a loop has failed, the process
+// exits.
 internal sealed class PendingHandOver : HandOverRequest
 {
     private readonly TaskCompletionSource<bool> _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -323,7 +326,7 @@ internal sealed class LoopGuard
     private volatile bool _hasFailed;
     private Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? _elsewhere;
 
-    // The requests that NodeCore has not completed yet. Loop only.
+    // The requests that NodeCore has not completed yet. Only the event loop uses it.
     public PendingList Pending { get; } = new();
 
     public TurnTimes Times { get; } = new();
@@ -334,7 +337,7 @@ internal sealed class LoopGuard
 
     public ReadGroups ReadGroups { get; init; } = new(static group => ThreadPool.UnsafeQueueUserWorkItem(group, preferLocal: false));
 
-    // Forwards commands to other members. The doors set it, from any thread.
+    // Forwards a command to another member when its replica leaves this node. Any thread may set it.
     public Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? Elsewhere
     {
         get => Volatile.Read(ref _elsewhere);

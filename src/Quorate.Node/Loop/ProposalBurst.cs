@@ -1,8 +1,9 @@
 namespace Quorate.Node.Loop;
 
 /// <summary>
-/// Holds the proposals that a thread reads from a connection in one pass, and posts them together. The loop then puts
-/// them into one entry. If they were posted one by one, it would start a round of Raft with the first of them.
+/// Holds the proposals that a thread reads from a connection in one pass, and posts them together. The event loop can
+/// then batch them into one log entry. If they were posted one by one, it would start to replicate the first of them
+/// alone.
 /// </summary>
 internal static class ProposalBurst
 {
@@ -36,12 +37,13 @@ internal static class ProposalBurst
     {
         if (!_isOpen) { return false; }
 
-        // Data loops use DoorThread.TryDefer instead. An ordered proposal is not held, because its refusal must break
-        // the order before the next command is proposed.
+        // Only proposals for loop 0 are held; the other loops batch through DoorThread.TryDefer. A proposal with a
+        // ProposalOrder is not held either: if the inbox refuses it, its sequence must be marked as broken before the
+        // next command is proposed.
         bool mayHold = loop.Index == 0 && proposal.Order is null;
         if (!mayHold || _inbox != loop.Inbox) { Post(); }
 
-        // The thread of a single request may run the turn itself.
+        // A single request is not held, so that its thread can run the idle loop itself.
         if (!mayHold || (_inbox is null && !DoorThread.HasMore)) { return false; }
         _inbox = loop.Inbox;
         (_held ??= []).Add(proposal);

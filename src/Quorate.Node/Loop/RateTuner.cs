@@ -1,7 +1,10 @@
 namespace Quorate.Node.Loop;
 
 /// <summary>The measurements of the last period, from which the next rate limit of compactions is computed.</summary>
-/// <param name="Pressure">The highest write pressure of any shard. At 1,000, the shard refuses writes.</param>
+/// <param name="Pressure">
+/// The highest write pressure of any shard, which measures how far its flushes and compactions are behind. At 1,000,
+/// the shard stalls writes.
+/// </param>
 /// <param name="Syncs">The number of fsyncs of the log. If it is 0, no request waited for the disk.</param>
 /// <param name="MeanSync">Their mean duration.</param>
 /// <param name="Bytes">The bytes that compactions wrote in the period.</param>
@@ -28,9 +31,13 @@ internal sealed class RateTuner(TimeSpan target)
     public const int UrgentPressure = 500;
     private const long MinCeiling = 64L * 1024 * 1024; // Per second: about half of what one compaction can write.
     private const double AverageSeconds = 10; // A busy shard completes a few rounds of compactions in this time.
-    private const double Headroom = 1.25; // Compactions that keep up then work four fifths of the time.
-    private const int UsualPressure = 300; // Level 0 reaches 250 before each of its compactions.
-    private const double PressurePerMultiple = 50; // Each such step above UsualPressure adds the usual ceiling again.
+
+    // The ceiling's ratio to the average rate. Compactions then run 80% of the time.
+    private const double Headroom = 1.25;
+    private const int UsualPressure = 300; // The pressure normally reaches 250 before each compaction of level 0.
+
+    // The ceiling grows by its base value for each such step above UsualPressure.
+    private const double PressurePerMultiple = 50;
 
     private long _rate = MinCeiling;
     private double _average; // The moving average of the bytes that compactions write per second.
@@ -40,7 +47,7 @@ internal sealed class RateTuner(TimeSpan target)
         _average = ((_average * AverageSeconds) + sample.Bytes) / (AverageSeconds + sample.Period.TotalSeconds);
         if (sample.Pressure >= UrgentPressure) { return Unlimited; }
         if (sample.Syncs == 0) { return Unlimited; }
-        // It reaches about 20 times the minimum just below UrgentPressure.
+        // The floor reaches about 20 times MinRate just below UrgentPressure.
         long floor = MinRate + (MinRate * sample.Pressure / 25);
         _rate = sample.MeanSync > target ? _rate - (_rate / 4) : _rate + StepBytes;
         _rate = Math.Clamp(_rate, floor, MaxRate);

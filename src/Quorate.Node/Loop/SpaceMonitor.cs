@@ -7,10 +7,10 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /*
- * Measures the disk's free bytes and inodes, once a second and as the log grows. Below the reserve, commands are
- * refused, so that the log can still close segments and flushes can still finish. They are accepted again at a quarter
- * above the reserve, so that the state does not flap. The keyspace `default` may use half of the reserve, so it
- * outlasts a keyspace that fills the disk.
+ * Measures the disk's free bytes and inodes, once a second and as the log grows. Below the reserve, most commands are
+ * refused, so that the log can still close segments and flushes can still finish. They are accepted again once the free
+ * space is 25% above the reserve, so that the state does not flap. The keyspace `default` may use half of the reserve,
+ * so it stays writable for longer when another keyspace fills the disk.
  */
 internal sealed class SpaceMonitor : IDisposable
 {
@@ -30,7 +30,7 @@ internal sealed class SpaceMonitor : IDisposable
     private long _freeInodes = -1;
     private long _filesBeforeCheck;
     private long _writtenBytes; // Written to the log since the last measurement that the log triggered.
-    private long _admittedBytes; // The same for the files of volumes.
+    private long _admittedBytes; // The same for volumes, the shards that store large S3 objects as files.
     private volatile bool _isDisposed;
     private volatile bool _isNearlyFull;
     private volatile bool _isFullForDefault;
@@ -53,7 +53,7 @@ internal sealed class SpaceMonitor : IDisposable
 
     public Action<SpaceLevel>? LevelChanged { get; init; }
 
-    // The value that this member reports to the others. It is negative if unknown.
+    // The free space that this member reports to the others (DiskSpace.UsableBytes). It is negative if unknown.
     public long UsableBytes => Volatile.Read(ref _usableBytes);
 
     // Negative if the file system has no inode limit.

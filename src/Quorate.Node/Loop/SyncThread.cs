@@ -8,9 +8,10 @@ namespace Quorate.Node.Loop;
 
 /*
  * Writes and syncs the log on its own thread, with group commit: it takes the next batches of the LogQueue, writes
- * them, and syncs once. The loops build further batches meanwhile, so batching follows from the load and needs no
- * timer. While this thread sleeps, a door's thread that brings a write may do its work (DoorThread). Only one thread at
- * a time has that right, which is granted under the lock.
+ * them, and syncs once. The event loops build further batches meanwhile, so batching follows from the load and needs no
+ * timer. While this thread sleeps, a protocol server's thread (a door's thread) that submits a write may claim this
+ * work and do it itself, which saves a wake-up; see DoorThread. Only one thread at a time has the claim, which is
+ * granted under the lock.
  *
  * A failed write or fsync is fatal. The kernel may have dropped the pages and forgotten the error, so a second fsync
  * that succeeds would prove nothing (Rebello et al., "Can Applications Recover from fsync Failures?", 2020).
@@ -122,8 +123,8 @@ internal sealed class SyncThread
     // the batches that arrive meanwhile, for a limited number of rounds.
     public void SyncHere()
     {
-        // After a quick fsync, this thread serves the clients that arrived meanwhile sooner than another, and as one
-        // batch.
+        // If fsyncs are slow, another thread takes over this thread's clients meanwhile. If they are fast, this thread
+        // serves those clients sooner than another could, and as one batch.
         if (_lastSync > QuickSync) { DoorThread.WillWait(); }
         for (int turn = 1; ; turn++)
         {
@@ -131,7 +132,7 @@ internal sealed class SyncThread
             WriteTaken();
             lock (_gate)
             {
-                // A loop to which this thread now owes a turn must not wait for the fsyncs of the other loops.
+                // An event loop that this thread has claimed meanwhile must not wait for the fsyncs of the other loops.
                 bool mayContinue = turn < MaxDoorThreadTurns && !DoorThread.IsOwing && !_isStopping && !_hasFailed;
                 if (_waiting.Count > 0 && mayContinue) { continue; }
                 _isClaimed = false;
@@ -187,7 +188,8 @@ internal sealed class SyncThread
         _failed(e);
     }
 
-    // The log runs one job at a time. It gets a new thread, because all job threads may be busy with long compactions.
+    // The log runs one job at a time to create or delete segments. The job gets a new thread, because all job threads
+    // may be busy with long compactions.
     private void StartJob(SegmentJob job)
     {
         _job = new Thread(RunJob) { IsBackground = true, Name = "quorate-segment" };
@@ -226,7 +228,7 @@ internal sealed class SyncThread
         }
         catch (DiskException e) when (e.Fault == DiskFault.Full)
         {
-            // The log is intact and still has room. SpaceMonitor began to refuse new writes long before this.
+            // The log is intact and still has room. SpaceMonitor normally refuses new writes long before this.
             _foundFull = Stopwatch.GetTimestamp();
         }
         catch (Exception e)

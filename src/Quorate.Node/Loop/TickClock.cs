@@ -3,13 +3,14 @@ using System.Diagnostics;
 namespace Quorate.Node.Loop;
 
 /*
- * Converts monotonic time into ticks. After a pause, such as a suspended process or an overloaded machine, only a few
- * ticks are made up and the rest are skipped. Otherwise the node would see its election timeout pass before it read the
- * messages in its sockets, and would start a needless election.
+ * Converts monotonic time into Raft ticks. After a pause, such as a suspended process or an overloaded machine, only a
+ * few ticks are made up and the rest are skipped. Otherwise the node would see its election timeout pass before it read
+ * the messages in its sockets, and would start a needless election.
  */
 internal sealed class TickClock
 {
-    // The maximum number of missed ticks that are made up. By default that is 100 ms, far below an election timeout.
+    // The maximum number of missed ticks that are made up, in addition to those that the loop postponed on purpose. By
+    // default that is 100 ms, far below an election timeout.
     public const int MaxAtOnce = 10;
 
     private readonly long _period;
@@ -17,7 +18,7 @@ internal sealed class TickClock
     private long _next;
     private int _postponed;
 
-    // The clock counts in units of Stopwatch.Frequency.
+    // `now` returns Stopwatch timestamps.
     public TickClock(int milliseconds, Func<long>? now = null)
     {
         _now = now ?? Stopwatch.GetTimestamp;
@@ -30,8 +31,8 @@ internal sealed class TickClock
     // True if the loop's current sleep may last beyond the next tick.
     public bool IsPostponed => _postponed > 0;
 
-    // Returns the milliseconds until the next tick, or until a later one if ticks may be postponed. It rounds up,
-    // because the loop would otherwise wake twice.
+    // Returns the milliseconds until the next tick, or until a later one if an idle event loop may sleep through
+    // `postponable` ticks. It rounds up, because the loop would otherwise wake twice.
     public int MillisecondsLeft(int postponable = 0)
     {
         _postponed = Math.Min(postponable, MaxAtOnce - 1);

@@ -6,7 +6,7 @@ namespace Quorate.Node.Loop;
 
 /*
  * Provides the timings of slow requests (RequestTimes) at almost no cost to the others. It reads the clock once per
- * turn, and once for all requests that complete together. Loop only.
+ * iteration (turn) of an event loop, and once for all requests that complete together. Only that loop uses it.
  */
 internal sealed class TurnTimes
 {
@@ -20,7 +20,7 @@ internal sealed class TurnTimes
 
     public void BeginTurn() => (Turn, _done) = (Stopwatch.GetTimestamp(), 0);
 
-    // Requests that complete after new state was published get a new timestamp.
+    // Requests that complete after a shard has made new state visible get a new timestamp.
     public void Published() => _done = 0;
 
     public void Progressed(ShardId shard, LogIndex last, LogIndex durable, LogIndex commit)

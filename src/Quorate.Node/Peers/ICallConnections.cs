@@ -5,8 +5,8 @@ using Quorate.Core;
 namespace Quorate.Node.Peers;
 
 /// <summary>
-/// Connections, separate from the links, on which a node forwards requests for shards that it does not hold. The
-/// forwarding node dials. The doors define the protocol on them.
+/// Peer connections, separate from the links that carry Raft messages, on which a node forwards requests for shards
+/// that it does not hold. The forwarding node dials. The callers define the protocol on them.
 /// </summary>
 public interface ICallConnections
 {
@@ -24,7 +24,8 @@ public interface ICallConnections
 }
 
 /// <summary>
-/// A connection for calls, after its handshake. Its recipient must close it. The accepting side sends first.
+/// A connection for forwarded requests, after its handshake. Its recipient must close it. The accepting side sends
+/// first.
 /// </summary>
 /// <param name="Peer">The member at the other end.</param>
 /// <param name="Socket">The connected socket.</param>

@@ -19,7 +19,8 @@ internal enum LinkFrameKind : byte
 
     // Kind 7 is retired and must not be reused.
 
-    // A question replaces the hello, and the connection ends after the answer, unless it is for calls (PeerHandshake).
+    // A one-off request that is sent instead of a Hello. The connection ends after the Answer, unless the request opens
+    // a connection for forwarded requests (PeerHandshake).
     Question = 8,
     Answer = 9,
 }

@@ -3,7 +3,7 @@ using Quorate.Node.Sockets;
 
 namespace Quorate.Node.Peers;
 
-// One TCP connection to a peer, during or after its handshake. Any thread may close it, and only the first has effect.
+// One TCP connection to a peer, during or after its handshake. Any thread may close it, and further closes do nothing.
 internal sealed class PeerConnection : IDisposable
 {
     private readonly Socket _socket;
@@ -34,10 +34,11 @@ internal sealed class PeerConnection : IDisposable
 
     public bool CanSendWithoutWaiting => Stream is NetworkStream && Platform.HasEpoll;
 
-    // Set once a loop has found a malformed frame. The connection's remaining frames are then discarded.
+    // Set once an event loop has found a malformed frame. The connection's remaining frames are then discarded.
     public bool IsPoisoned { get; set; }
 
-    // State for NodeCore.LoopsFor. Only the reader's thread uses it.
+    // The last period (half a heartbeat interval) in which NodeCore.LoopsFor passed a frame to the system loop as proof
+    // that the peer is alive. Only the reader's thread uses it.
     public long HeardAt { get; set; } = -1;
 
     public long MillisecondsSilent => Environment.TickCount64 - Volatile.Read(ref _lastHeard);
@@ -84,8 +85,8 @@ internal sealed class PeerConnection : IDisposable
         Heard();
     }
 
-    // The kernel would otherwise queue megabytes of bulk, which no system frame can overtake. Bytes in flight do not
-    // count, so a long link keeps its throughput.
+    // The kernel would otherwise queue megabytes of bulk data ahead of high-priority frames. Bytes in flight do not
+    // count, so a high-latency link keeps its throughput.
     private void LimitUnsentBytes()
     {
         const int Tcp = 6; // IPPROTO_TCP.

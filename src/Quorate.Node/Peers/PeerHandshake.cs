@@ -28,7 +28,8 @@ internal sealed class PeerRefusedException(PeerRefusal reason, string detail) : 
     public PeerRefusal Reason { get; } = reason;
 }
 
-// What a connection carries. These numbers are on the wire, so they must never change.
+// What a connection carries: Raft messages (Link), forwarded client requests (Calls), or the files of large S3 objects
+// (Bulk). These numbers are on the wire, so they must never change.
 internal enum PeerPurpose : byte
 {
     Link = 0,
@@ -53,11 +54,12 @@ internal readonly record struct PeerIdentity(ClusterId Cluster, NodeId Node, ulo
  * 2. The acceptor sends "QRPL" and Welcome(the same fields, the dialer's nonce), or Refusal(reason, text).
  * 3. The dialer sends Confirm(the acceptor's nonce).
  *
- * Only then does the acceptor take frames, so a recorded session or the remains of an old connection cannot be
+ * Only then does the acceptor process frames, so a recorded session or the remains of an old connection cannot be
  * replayed. None of this is authentication, which only mutual TLS provides (PeerTls).
  *
- * A connection for calls begins with a Question instead, which has ForCalls, the purpose and the fields of a Hello. The
- * Answer then carries the Welcome. A release without such connections sends an empty answer, as to any unknown
+ * A Question frame in place of the Hello is a one-off request (PeerInquiry). A connection for forwarded requests
+ * (calls) or bulk data also begins with a Question, which has ForCalls, the purpose and the fields of a Hello. The
+ * Answer then carries the Welcome. A release without such connections sends an empty answer, as it does to any unknown
  * question.
  */
 internal static class PeerHandshake

@@ -9,8 +9,8 @@ namespace Quorate.Node.Peers;
 /// not even its own.
 /// </summary>
 /// <remarks>
-/// TLS applies as on links. If the node requires certificates, the caller needs one from the peers' certificate
-/// authority (CA).
+/// TLS applies as on other peer connections. If the node requires certificates, the caller needs one from the peers'
+/// certificate authority (CA).
 /// </remarks>
 public static class PeerInquiry
 {
@@ -41,7 +41,9 @@ public static class PeerInquiry
         }
     }
 
-    /// <summary>Answers questions on the peer port of a server that has no node yet. It refuses all links.</summary>
+    /// <summary>
+    /// Answers questions on the peer port of a server whose node has not started yet. It refuses all other connections.
+    /// </summary>
     /// <param name="options">Where to listen, and <see cref="PeerOptions.Answer"/>.</param>
     /// <param name="log">Receives refusals and failures.</param>
     /// <returns>Disposing it closes the port.</returns>

@@ -11,8 +11,9 @@ internal readonly record struct PeerLinkCounts(
  * The link to one peer: at most one connection, the queue of outgoing frames, and the thread that writes them. The
  * thread that has dialed or accepted a connection attaches it to the link, and then reads from it.
  *
- * The frames of each lane (SendQueue) are sent in order while a connection lasts. They are dropped if their lane is
- * full or there is no connection. Raft resends what matters, and a queue of stale frames would only delay it.
+ * There are two lanes (SendQueue): high-priority system frames, and bulk frames. The frames of each lane are sent in
+ * order while a connection lasts. They are dropped if their lane is full or there is no connection. Raft resends what
+ * matters, and a queue of stale frames would only delay it.
  */
 internal sealed class PeerLink
 {
@@ -29,12 +30,14 @@ internal sealed class PeerLink
     private readonly Thread _writer;
     private readonly SendQueue _queue;
     private PeerConnection? _connection;
-    private bool _writerWaits; // The writer holds no slice then, so a sender may write to the socket under _gate.
+
+    // While it is true, the writer thread is idle, so a sender may write to the socket under _gate.
+    private bool _writerWaits;
     private bool _hasReportedLoss;
     private bool _isClosing;
     private bool _isAborted;
     private bool _readerWaits;
-    private long _waitingReceiveBytes; // Admitted and not yet released, so never negative. Guarded by _receiveGate.
+    private long _waitingReceiveBytes; // Received bytes that no event loop has handled yet. Guarded by _receiveGate.
     private long _sentBytes;
     private long _sentFrames;
     private long _directFrames;
@@ -107,8 +110,8 @@ internal sealed class PeerLink
 
             _droppedFrames++;
 
-            // A full bulk lane is not reported, because every shard would then doubt the peer. Raft detects the gap and
-            // resends.
+            // A full bulk lane is not reported, as a disconnect, because that would disturb the replication of every
+            // shard. Raft detects the gap and resends.
             if (_hasReportedLoss || (_connection is not null && !_isClosing && !isSystem)) { return; }
             _hasReportedLoss = true; // A series of dropped frames is reported only once.
         }
@@ -125,8 +128,8 @@ internal sealed class PeerLink
             if (_isClosing) { return PeerRefusal.UnknownNode; }
 
             // Two processes with one id would take the link from each other forever. A connection with recent traffic
-            // belongs to a live process, so another incarnation is either a duplicate or too early. A restarted node
-            // gets in on a later attempt, because its predecessor's connection stays silent.
+            // belongs to a live process, so a connection from another process (another incarnation) is refused. A
+            // restarted node gets in on a later attempt, because its predecessor's connection stays silent.
             replaced = _connection;
             if (replaced is not null && replaced.Incarnation != connection.Incarnation &&
                 replaced.MillisecondsSilent < 2 * _options.PingInterval.TotalMilliseconds)
@@ -208,7 +211,7 @@ internal sealed class PeerLink
         return reason;
     }
 
-    // Releases received bytes that a loop has handled, which may unblock the reader.
+    // Releases received bytes that an event loop has handled, which may unblock the reader.
     public void Release(int bytes)
     {
         lock (_receiveGate)
@@ -265,7 +268,7 @@ internal sealed class PeerLink
     // Blocks the reader while too many of its bytes wait for the loops. TCP's flow control then slows the peer down.
     private void Admit(int bytes)
     {
-        // Small frames, such as heartbeats, votes and acknowledgements, have a reserve that bulk cannot fill.
+        // Small frames, such as heartbeats, votes and acknowledgements, get extra room that large frames cannot fill.
         long limit = _options.ReceiveQueueBytes + (bytes <= SmallBytes ? _options.ReceiveQueueBytes / 16L : 0);
         lock (_receiveGate)
         {
@@ -306,8 +309,9 @@ internal sealed class PeerLink
         catch (Exception e) { _receiver.Failed(e); }
     }
 
-    // Pings do not pass through the loop, so the peer would otherwise wait for a stalled node without limit. This
-    // thread does it, because a disk that holds up the loop may hold up the whole thread pool too.
+    // Disconnects from the peer while an event loop is stalled. Pings bypass the loops, so the peer would otherwise
+    // consider this node alive and wait for it forever. The writer thread does this, because a disk that blocks the
+    // loop may block the whole thread pool too.
     private void HangUp(PeerConnection? connection)
     {
         if (connection is not null) { Detach(connection, "a loop of this member is stalled"); }
@@ -349,7 +353,7 @@ internal sealed class PeerLink
                 bool wasWoken = Monitor.Wait(_gate, _options.PingInterval);
                 _writerWaits = false;
                 if (wasWoken || _queue.HasFrames) { continue; }
-                // A stalled node must close its call connections even if the link is down.
+                // A stalled node must close its connections for forwarded requests even if the link is down.
                 if (_connection is null) { return true; }
                 _queue.TryAdd(LinkFrameKind.Ping, default, isSystem: true);
             }

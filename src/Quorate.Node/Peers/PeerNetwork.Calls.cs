@@ -4,7 +4,8 @@ using Quorate.Core;
 
 namespace Quorate.Node.Peers;
 
-// Connections for calls. They use the same port and certificates as links, but either node may dial.
+// Connections for forwarded requests (calls) and bulk data. They use the same port and certificates as the links that
+// carry Raft messages, but either node may dial.
 internal sealed partial class PeerNetwork : ICallConnections
 {
     private readonly List<OpenCall> _open = []; // Guarded by _gate.
@@ -54,7 +55,8 @@ internal sealed partial class PeerNetwork : ICallConnections
     // Shuts down the call connections that a peer has dialed. The readers on both sides see the end of the stream.
     private void EndCallsOf(NodeId peer) => EndCalls(one => one.Connection.Peer == peer && !one.IsDialed);
 
-    // A machine that vanishes closes no connections. A link to a new incarnation proves that the old ones are dead.
+    // A machine that loses power closes no connections. A link to a new run of the peer's process (a new incarnation)
+    // proves that the connections of earlier runs are dead.
     private void EndCallsOfEarlierRuns(NodeId peer, ulong incarnation) =>
         EndCalls(one => one.Connection.Peer == peer && one.Incarnation != incarnation);
 

@@ -8,8 +8,9 @@ using Quorate.Node.Logging;
 namespace Quorate.Node.Peers;
 
 /*
- * All links of a node: the listeners, one link per peer, and the threads that dial peers. Of two nodes, the one with
- * the smaller id dials. Each pair thus has one connection, for both directions, and there is no race between two.
+ * A node's connections to its peers: the listeners, one link per peer, and the threads that dial peers. Of two nodes,
+ * the one with the smaller id dials. Each pair thus has one connection, for both directions, and simultaneous dials
+ * cannot race.
  */
 internal sealed partial class PeerNetwork : IDisposable
 {
@@ -93,7 +94,8 @@ internal sealed partial class PeerNetwork : IDisposable
         link.Abort();
     }
 
-    // Thread-safe. A system frame overtakes queued bulk frames, and is never dropped because of them.
+    // Thread-safe. A system frame has high priority: it overtakes queued bulk frames, and is never dropped because of
+    // them.
     public void Send(NodeId to, ReadOnlySpan<byte> frame, bool isSystem = false)
     {
         if (_links.TryGetValue(to, out PeerLink? link))
@@ -166,7 +168,7 @@ internal sealed partial class PeerNetwork : IDisposable
 
     private void Spawn(string name, Action body)
     {
-        // These threads need the default stack size, because readers run turns of the system loop.
+        // These threads need the default stack size, because a connection's reader may run the node's event loop.
         var thread = new Thread(Guarded) { IsBackground = true, Name = name };
         lock (_gate)
         {

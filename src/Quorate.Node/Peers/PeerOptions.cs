@@ -53,14 +53,15 @@ public sealed record PeerOptions
     public int MaxFrameBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// The maximum bytes of bulk frames that wait for one peer's connection; newer ones are dropped. System frames have
-    /// a queue of the same size. Default: 64 MiB.
+    /// The maximum bytes of normal-priority (bulk) frames that wait for one peer's connection; newer ones are dropped.
+    /// High-priority (system) frames have a queue of the same size. Default: 64 MiB.
     /// </summary>
     public int SendQueueBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// The maximum bytes from one peer that wait for the loop; beyond it the peer's connection is not read. Small
-    /// frames may exceed it by a sixteenth. Default: 1/32 of the memory, from 64 MiB to 256 MiB.
+    /// The maximum bytes from one peer that wait for the event loops; beyond it the peer's connection is not read.
+    /// Small frames may exceed it by a sixteenth, and a single frame of any size is accepted if nothing waits. Default:
+    /// 1/32 of the memory, from 64 MiB to 256 MiB.
     /// </summary>
     public int ReceiveQueueBytes { get; init; } = ServerMemory.ForFramesOfPeer;
 
@@ -88,7 +89,10 @@ public sealed record PeerOptions
     /// </summary>
     public int MaxUnidentified { get; init; } = 32;
 
-    /// <summary>The minimum time between two log lines of one kind about one peer. Default: 1 minute.</summary>
+    /// <summary>
+    /// The minimum time between two log lines of one kind about one peer. Connects and disconnects may be logged twelve
+    /// times as often. Default: 1 minute.
+    /// </summary>
     public TimeSpan LogInterval { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
@@ -98,8 +102,8 @@ public sealed record PeerOptions
     public Func<ReadOnlyMemory<byte>, byte[]>? Answer { get; init; }
 
     /// <summary>
-    /// Answers the questions that only members may ask, and returns null for all others. A caller that was asked for a
-    /// certificate must have shown one for a member's host. Default: null, there are no such questions.
+    /// Answers the questions that only members may ask, and returns null for all others. It is not called for a caller
+    /// whose TLS certificate matches no member's host. Default: null, there are no such questions.
     /// </summary>
     public Func<ReadOnlyMemory<byte>, byte[]?>? AnswerMember { get; init; }
 

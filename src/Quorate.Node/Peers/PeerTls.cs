@@ -13,12 +13,15 @@ internal sealed class PeerTlsException(string kind, string text, Exception? inne
 }
 
 /// <summary>
-/// TLS for links, on their blocking threads. The dialer checks that the listener's certificate is for the host that it
-/// dialed. The listener checks that the dialer's certificate comes from the peers' certificate authority (CA) and, once
-/// the dialer has named itself, that it is for that member's host. A client certificate from the same CA therefore
-/// cannot act as a peer.
+/// TLS for peer connections, with blocking handshakes. The dialer checks that the listener's certificate is valid for
+/// the host that it dialed, unless <see cref="TlsIdentity.TakesAnyServer"/> is set. The listener authenticates the
+/// dialer only if <see cref="TlsIdentity.AsksCallers"/> is set. The dialer's certificate must then come from the peers'
+/// certificate authority (CA), and be valid for the host of the member that the dialer claims to be. A certificate that
+/// the same CA issued for another host therefore cannot act as a peer.
 /// </summary>
-/// <remarks>The socket is closed if this does not finish within <see cref="PeerOptions.HandshakeTimeout"/>.</remarks>
+/// <remarks>
+/// The socket is closed if the handshake does not finish within <see cref="PeerOptions.HandshakeTimeout"/>.
+/// </remarks>
 public static class PeerTls
 {
     private const byte HandshakeRecord = 0x16; // RFC 8446, 5.1.
@@ -80,7 +83,8 @@ public static class PeerTls
         }
     }
 
-    // The shutdown wakes the owner of the socket, which then closes it.
+    // Registers the connection, so that it is shut down if its certificate is revoked. That wakes the owner of the
+    // socket, which then closes it.
     private static Action<RemoteChain> Tracker(Socket socket, CertificateReloader certificates) =>
         chain => certificates.Track(chain, () => socket.SafeHandle.IsClosed, () =>
         {

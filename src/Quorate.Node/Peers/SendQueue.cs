@@ -13,16 +13,18 @@ internal readonly record struct FrameSlice(ByteWriter Frames, int Start, int End
 }
 
 /*
- * The frames that wait for one peer, in two lanes: those of the system shards, and bulk. Each lane keeps its order and
- * has its own limit. The writer takes them in slices, so that a system frame waits for one slice of bulk at most.
- * The link's lock guards every call. Only the writer calls Take, and it may read a slice without the lock.
+ * The frames that wait for one peer, in two lanes. The system lane has priority, and carries the frames of the system
+ * shards (the cluster's metadata and the keyspace `default`), messages about the member itself, and pings. The bulk
+ * lane carries the rest. Each lane keeps its order and has its own limit. The writer takes frames in slices, so that a
+ * system frame need not wait for all queued bulk data. The link's lock guards every call. Only the writer calls Take,
+ * and it may read a slice without the lock.
  */
 internal sealed class SendQueue(long maxLaneBytes)
 {
     // A slice ends with the frame that reaches this size.
     public const int SliceBytes = 256 * 1024;
 
-    // After this many system bytes in a row, one slice of bulk follows. A busy `default` must not starve other shards.
+    // After this many system bytes in a row, one bulk slice follows, so that the system lane cannot starve the other.
     public const int SystemRunBytes = 4 * SliceBytes;
 
     private readonly Lane _system = new();
@@ -45,7 +47,7 @@ internal sealed class SendQueue(long maxLaneBytes)
         return true;
     }
 
-    // Seals the one frame that waits, for a sender that writes it itself and then calls NoteSent.
+    // Computes the checksums of the only queued frame, for a sender that writes it itself and then calls NoteSent.
     public ReadOnlySpan<byte> SealOnlyFrame()
     {
         _begun = _system.HasFrames ? _system : _bulk;
@@ -123,7 +125,7 @@ internal sealed class SendQueue(long maxLaneBytes)
         {
             if (_taken < _writing.Length) { return; }
 
-            // The memory of a burst is not kept.
+            // A buffer that a burst has enlarged is released.
             if (_writing.Length > KeptBufferBytes) { _writing = new(FirstBufferBytes); }
             _writing.Clear();
             _taken = 0;

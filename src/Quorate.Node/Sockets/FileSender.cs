@@ -8,8 +8,8 @@ namespace Quorate.Node.Sockets;
 internal static class FileSender
 {
     /// <summary>
-    /// Sends a frame and then a part of a file, as far as a non-blocking socket accepts them. It may wait for the disk.
-    /// The caller sends the rest as usual, and learns of any error in that way.
+    /// Sends the protocol's header bytes (the frame) and then a part of a file, as far as a non-blocking socket accepts
+    /// them. It may wait for the disk. The caller sends the rest as usual, and learns of any error in that way.
     /// </summary>
     /// <returns>The bytes that were sent, including those of the frame. It is 0 if the file is encrypted.</returns>
     public static int SendNow(Socket socket, ReadOnlySpan<byte> frame, IFile file, long offset, int count)

@@ -80,7 +80,10 @@ public sealed class CertificateReloader
     /// <summary>Registers a connection for <see cref="CloseRevoked"/>, which forgets it once it is closed.</summary>
     public void Track(RemoteChain chain, Func<bool> isClosed, Action close) => _connections[chain] = (isClosed, close);
 
-    /// <summary>Reads changed files, and closes the connections whose certificates are now revoked.</summary>
+    /// <summary>
+    /// Reads changed files, and closes the connections whose certificates are now revoked. It does nothing without a
+    /// revocation list.
+    /// </summary>
     /// <remarks>Call it periodically, from one thread at a time.</remarks>
     public void CloseRevoked()
     {

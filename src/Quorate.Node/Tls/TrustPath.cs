@@ -11,8 +11,8 @@ namespace Quorate.Node.Tls;
 /// </summary>
 /// <remarks>
 /// .NET ends chains only at self-signed certificates, and its flag AllowUnknownCertificateAuthority also accepts a
-/// chain without any anchor. This class therefore inspects the chain that .NET has built. It must have no error up to
-/// the first certificate from the file, and the rest is ignored.
+/// chain without any anchor. This class therefore inspects the chain that .NET has built. That chain must have no error
+/// up to its first certificate that is in the CA file, and the rest of it is ignored.
 /// </remarks>
 internal sealed class TrustPath
 {
