@@ -17,10 +17,10 @@ public static class DoorThread
     private static IInlineCaller? _caller;
 
     [ThreadStatic]
-    private static Action? _waits;
+    private static Action? _beforeWait;
 
     [ThreadStatic]
-    private static SyncThread? _owed;
+    private static SyncThread? _owedSync;
 
     [ThreadStatic]
     private static NodeLoop? _owedTurn;
@@ -28,7 +28,7 @@ public static class DoorThread
     [ThreadStatic]
 
     // Data loops (all loops but loop 0, the system loop) to which this thread has posted items without waking them.
-    private static Queue<NodeLoop>? _deferred;
+    private static Queue<NodeLoop>? _deferredLoops;
 
     [ThreadStatic]
     private static int _owedCommands;
@@ -70,19 +70,19 @@ public static class DoorThread
     /// wake-ups. The work happens in <see cref="DoOwed"/>. The thread must call it after submitting its requests and
     /// before it waits for anything, because the node makes no progress until then.
     /// </summary>
-    /// <param name="waits">
+    /// <param name="beforeWait">
     /// Called before a disk read, an fsync or a computation that is expected to be slow, so that another thread can
     /// take over its clients. It is called often, and must not throw.
     /// </param>
-    public static void Lend(Action waits) => _waits = waits;
+    public static void Lend(Action beforeWait) => _beforeWait = beforeWait;
 
     /// <summary>True if the node may run its work on this thread; see <see cref="Lend"/>.</summary>
-    public static bool IsLent => _waits is not null;
+    public static bool IsLent => _beforeWait is not null;
 
     /// <summary>
     /// True if this thread has taken over work from the node, and must call <see cref="DoOwed"/> soon.
     /// </summary>
-    public static bool IsOwing => _owed is not null || _owedTurn is not null || _deferred is { Count: > 0 };
+    public static bool IsOwing => _owedSync is not null || _owedTurn is not null || _deferredLoops is { Count: > 0 };
 
     /// <summary>True while this thread runs an event loop, including the callbacks that the loop calls.</summary>
     internal static bool RunsLoop
@@ -107,15 +107,15 @@ public static class DoorThread
                 WakeDeferred(); // The system loop's fsync and replies must not wait for a data loop's turn.
                 _owedTurn = null;
                 if (turns++ < MaxTurns) { loop.Help(); }
-                else { loop.LeaveHelp(); }
+                else { loop.CancelHelp(); }
             }
-            else if (_deferred?.TryDequeue(out NodeLoop? data) == true)
+            else if (_deferredLoops?.TryDequeue(out NodeLoop? data) == true)
             {
                 if (data.Inbox.HelpOrWake(mayHelp: turns++ < MaxTurns)) { data.Help(); }
             }
-            else if (_owed is { } log)
+            else if (_owedSync is { } log)
             {
-                _owed = null;
+                _owedSync = null;
                 log.SyncHere();
             }
         }
@@ -125,7 +125,7 @@ public static class DoorThread
     // requests.
     internal static bool TryOwe(NodeLoop loop)
     {
-        if (_waits is null || _owedTurn is not null) { return false; }
+        if (_beforeWait is null || _owedTurn is not null) { return false; }
         (_owedTurn, _owedCommands, _owedBytes) = (loop, 0, 0);
         return true;
     }
@@ -134,8 +134,8 @@ public static class DoorThread
     // Unlike TryOwe, this claims nothing, so another thread may run or wake the loop first.
     internal static bool TryDefer(NodeLoop loop)
     {
-        if (loop.Index == 0 || _waits is null || !MayHelp) { return false; }
-        Queue<NodeLoop> deferred = _deferred ??= [];
+        if (loop.Index == 0 || _beforeWait is null || !MayHelp) { return false; }
+        Queue<NodeLoop> deferred = _deferredLoops ??= [];
         if (deferred.Count == 0) { (_owedCommands, _owedBytes) = (0, 0); }
         if (!deferred.Contains(loop)) { deferred.Enqueue(loop); }
         return true;
@@ -144,24 +144,24 @@ public static class DoorThread
     // Wakes the threads of the data loops whose wake-up this thread has deferred.
     internal static void WakeDeferred()
     {
-        while (_deferred?.TryDequeue(out NodeLoop? loop) == true) { loop.Inbox.HelpOrWake(mayHelp: false); }
+        while (_deferredLoops?.TryDequeue(out NodeLoop? loop) == true) { loop.Inbox.HelpOrWake(mayHelp: false); }
     }
 
     // Counts a submitted command. Once several commands exceed MaxInlineBytes in total, the loops' own threads take
     // over, so that parsing, syncing and applying overlap.
     internal static void NoteProposal(NodeLoop loop, int bytes)
     {
-        if (_owedTurn != loop && _deferred is not { Count: > 0 }) { return; }
+        if (_owedTurn != loop && _deferredLoops is not { Count: > 0 }) { return; }
         (_owedCommands, _owedBytes) = (_owedCommands + 1, _owedBytes + bytes);
         if (_owedCommands == 1 || _owedBytes <= MaxInlineBytes) { return; }
         LeaveLoops();
     }
 
-    // Returns true if this thread takes over the next fsync. It then calls SyncHere or TakeBack.
+    // Returns true if this thread takes over the next fsync. It then calls SyncHere or ReleaseClaim.
     internal static bool TryOwe(SyncThread log)
     {
-        if (_waits is null || _owed is not null) { return false; }
-        _owed = log;
+        if (_beforeWait is null || _owedSync is not null) { return false; }
+        _owedSync = log;
         return true;
     }
 
@@ -173,15 +173,15 @@ public static class DoorThread
     {
         ProposalBurst.Post();
         InlineReplies.NoteWait();
-        if (_waits is null) { return; }
+        if (_beforeWait is null) { return; }
         LeaveLoops();
-        if (_owed is { } log)
+        if (_owedSync is { } log)
         {
-            _owed = null;
-            log.TakeBack();
+            _owedSync = null;
+            log.ReleaseClaim();
         }
 
-        _waits();
+        _beforeWait();
     }
 
     private static void LeaveLoops()
@@ -189,7 +189,7 @@ public static class DoorThread
         WakeDeferred();
         if (_owedTurn is not { } loop) { return; }
         _owedTurn = null;
-        loop.LeaveHelp();
+        loop.CancelHelp();
     }
 }
 

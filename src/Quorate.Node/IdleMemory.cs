@@ -9,7 +9,7 @@ namespace Quorate.Node;
 internal sealed class IdleMemory : IDisposable
 {
     // Collecting a larger heap might pause the process for longer than an election timeout.
-    private const long LargestHeap = 256L * 1024 * 1024;
+    private const long MaxHeapBytes = 256L * 1024 * 1024;
 
     private readonly NodeRuntime _node;
     private readonly IdleSchedule _schedule = new(static () => Environment.WorkingSet);
@@ -19,22 +19,25 @@ internal sealed class IdleMemory : IDisposable
     public IdleMemory(NodeRuntime node)
     {
         _node = node;
-        _timer = node.Supervisor.Every("idle-memory", TimeSpan.FromSeconds(1), Look);
+        _timer = node.Supervisor.Every("idle-memory", TimeSpan.FromSeconds(1), Check);
     }
 
     /// <inheritdoc/>
     public void Dispose() => _timer.Dispose();
 
-    private void Look()
+    private void Check()
     {
         // When memory is short, even a busy server trims, because malloc's arenas retain what the block cache has
         // freed.
-        if (ServerMemory.IsShort) { Libc.TrimHeap(); }
-        TimeSpan worked = Environment.CpuUsage.TotalTime;
-        IdleStep step = _schedule.Next(worked, _node.Requests, _node.Rested, _node.UnflushedBytes);
-        if (step == IdleStep.Rest) { _node.Rest(); }
+        if (ServerMemory.IsLow) { Libc.TrimHeap(); }
+        TimeSpan cpuTime = Environment.CpuUsage.TotalTime;
+        IdleStep step = _schedule.Next(cpuTime, _node.Requests, _node.SleepReleases, _node.UnflushedBytes);
+        if (step == IdleStep.FreeBuffers) { _node.FreeBuffers(); }
         if (step != IdleStep.Collect) { return; }
-        if (GC.GetTotalMemory(forceFullCollection: false) <= LargestHeap) { GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true); }
+        if (GC.GetTotalMemory(forceFullCollection: false) <= MaxHeapBytes)
+        {
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        }
         Libc.TrimHeap();
         _schedule.Collected();
     }

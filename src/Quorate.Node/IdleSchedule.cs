@@ -7,7 +7,7 @@ internal enum IdleStep
     None,
 
     /// <summary>The node frees the buffers that it keeps for the next request.</summary>
-    Rest,
+    FreeBuffers,
 
     /// <summary>Garbage is collected, and free memory goes back to the system.</summary>
     Collect,
@@ -18,7 +18,7 @@ internal sealed class IdleSchedule
 {
     private const long MinGrowthBytes = 16L * 1024 * 1024; // Growth of the resident memory since the last collection.
     private const long MinFlushedBytes = 4L * 1024 * 1024; // Flushed memtables. Their log entries are freed with them.
-    private const long ManyGroups = 100; // Quiesced shards that have released their memory since the last collection.
+    private const long ManyShards = 100; // Quiesced shards that have released their memory since the last collection.
 
     // Per-second limits of an idle server. CPU time alone would miss a disk-bound load, and a follower gets no
     // requests, so its load shows only as memtable growth.
@@ -26,16 +26,16 @@ internal sealed class IdleSchedule
     private const long MaxWrittenBytes = 32 * 1024;
 
     // The CPU time per second of an idle server: ticks, heartbeats, and an occasional request.
-    private static readonly TimeSpan MaxWork = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxCpuTime = TimeSpan.FromMilliseconds(100);
 
     private readonly Func<long> _residentBytes;
-    private long _held; // Resident bytes after the last collection.
-    private TimeSpan _worked;
+    private long _residentAfterCollection; // Resident bytes after the last collection.
+    private TimeSpan _cpuTime;
     private long _requests;
     private bool _isWriting;
     private long _quietSeconds;
-    private long _rested; // How often quiesced shards have released their memory, as of the last check.
-    private long _restedBefore; // The same, as of the last collection.
+    private long _releases; // How often quiesced shards have released their memory, as of the last check.
+    private long _releasesAtCollection; // The same, as of the last collection.
     private long _unflushed;
     private long _peakUnflushed; // Since the last collection.
     private long _secondsWithoutWrites;
@@ -44,36 +44,37 @@ internal sealed class IdleSchedule
     public IdleSchedule(Func<long> residentBytes)
     {
         _residentBytes = residentBytes;
-        _held = residentBytes();
+        _residentAfterCollection = residentBytes();
     }
 
     /// <summary>Returns the step for the second that has passed.</summary>
-    /// <param name="worked">The CPU time of the process since its start.</param>
+    /// <param name="cpuTime">The CPU time of the process since its start.</param>
     /// <param name="requests">The requests since its start.</param>
-    /// <param name="rested">How often quiesced shards have released their memory since the start.</param>
+    /// <param name="releases">How often quiesced shards have released their memory since the start.</param>
     /// <param name="unflushed">The bytes of all memtables.</param>
-    public IdleStep Next(TimeSpan worked, long requests, long rested, long unflushed)
+    public IdleStep Next(TimeSpan cpuTime, long requests, long releases, long unflushed)
     {
         // If a flush has shrunk the memtables, this second's writes are unknown, so the last verdict stays.
         if (unflushed >= _unflushed) { _isWriting = unflushed - _unflushed > MaxWrittenBytes; }
-        bool isBusy = _isWriting || requests - _requests > MaxRequests || worked - _worked > MaxWork;
+        bool isBusy = _isWriting || requests - _requests > MaxRequests || cpuTime - _cpuTime > MaxCpuTime;
         _quietSeconds = isBusy ? 0 : _quietSeconds + 1;
         _secondsWithoutWrites = unflushed == _unflushed ? _secondsWithoutWrites + 1 : 0;
-        bool haveGroupsRested = rested == _rested && rested >= _restedBefore + ManyGroups;
-        (_worked, _requests, _rested, _unflushed) = (worked, requests, rested, unflushed);
+        bool haveShardsReleased = releases == _releases && releases >= _releasesAtCollection + ManyShards;
+        (_cpuTime, _requests, _releases, _unflushed) = (cpuTime, requests, releases, unflushed);
         _peakUnflushed = Math.Max(_peakUnflushed, unflushed);
         if (_quietSeconds == 0) { return IdleStep.None; }
 
         // A flush frees memory, but the process does not shrink. A light write load also causes flushes and must not be
         // paused, so the collection waits until the writes have stopped.
         bool hasFlushed = _peakUnflushed - unflushed >= MinFlushedBytes;
-        if (_quietSeconds == 1) { return IdleStep.Rest; }
-        if (haveGroupsRested || (hasFlushed && _secondsWithoutWrites >= 2) || HasGrown()) { return IdleStep.Collect; }
-        return hasFlushed && _secondsWithoutWrites == 1 ? IdleStep.Rest : IdleStep.None;
+        if (_quietSeconds == 1) { return IdleStep.FreeBuffers; }
+        if (haveShardsReleased || (hasFlushed && _secondsWithoutWrites >= 2) || HasGrown()) { return IdleStep.Collect; }
+        return hasFlushed && _secondsWithoutWrites == 1 ? IdleStep.FreeBuffers : IdleStep.None;
     }
 
     /// <summary>Notes that the step <see cref="IdleStep.Collect"/> is done.</summary>
-    public void Collected() => (_held, _restedBefore, _peakUnflushed) = (_residentBytes(), _rested, _unflushed);
+    public void Collected() =>
+        (_residentAfterCollection, _releasesAtCollection, _peakUnflushed) = (_residentBytes(), _releases, _unflushed);
 
-    private bool HasGrown() => _quietSeconds == 2 && _residentBytes() >= _held + MinGrowthBytes;
+    private bool HasGrown() => _quietSeconds == 2 && _residentBytes() >= _residentAfterCollection + MinGrowthBytes;
 }

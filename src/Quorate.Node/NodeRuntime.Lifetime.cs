@@ -133,12 +133,13 @@ public sealed partial class NodeRuntime
         else { Abandon(); }
 
         // The loops get two seconds beyond their deadline before they count as hung.
-        bool loopEnded = _loops.Join(Left(until) + TimeSpan.FromSeconds(2));
+        bool loopEnded = _loops.Join(TimeLeft(until) + TimeSpan.FromSeconds(2));
         bool wasGraceful = loopEnded && !_loops.HasFailed;
         if (wasGraceful) { _network.Close(TimeSpan.FromSeconds(1)); }
         else { _network.Dispose(); }
 
-        bool threadsEnded = _jobs.Stop(Left(until) + TimeSpan.FromSeconds(1)) & _sync.Stop(Left(until) + TimeSpan.FromSeconds(1)) & loopEnded;
+        bool threadsEnded = _jobs.Stop(TimeLeft(until) + TimeSpan.FromSeconds(1))
+            & _sync.Stop(TimeLeft(until) + TimeSpan.FromSeconds(1)) & loopEnded;
         wasGraceful &= threadsEnded && !_loops.HasFailed; // The final fsync may have failed after the loops ended.
         if (wasGraceful)
         {
@@ -150,7 +151,7 @@ public sealed partial class NodeRuntime
         // After a graceful stop, only a read that one event loop was passing to another is left.
         foreach (NodeLoop loop in loopEnded ? _loops.All : [])
         {
-            loop.Guard.Pending.AbandonAll(RequestOutcome.Unknown);
+            loop.Context.Pending.AbandonAll(RequestOutcome.Unknown);
         }
 
         _log.Write(
@@ -167,5 +168,6 @@ public sealed partial class NodeRuntime
         _loops.Halt();
     }
 
-    private static TimeSpan Left(long until) => TimeSpan.FromMilliseconds(Math.Max(0, until - Environment.TickCount64));
+    private static TimeSpan TimeLeft(long until) =>
+        TimeSpan.FromMilliseconds(Math.Max(0, until - Environment.TickCount64));
 }

@@ -85,7 +85,11 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
                 // number.
                 _core = NodeCore.Open(
                     Unlock(surroundings.Files?.Invoke(disk.Root) ?? disk),
-                    WithSpace(options.Node) with { Together = RunInParallel, Wal = FitLog(options.Node.Wal, disk) },
+                    WithDiskCallbacks(options.Node) with
+                    {
+                        Together = RunInParallel,
+                        Wal = FitSegmentsToDisk(options.Node.Wal, disk),
+                    },
                     index => _loops.All[index], PeerHandshake.NewNonce(), new Prng(PeerHandshake.NewNonce()), out _wal);
             }
             catch
@@ -132,7 +136,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     }
 
     // A busy log keeps about ten segments, which must not fill a small disk. A size that the operator has set is kept.
-    private static WalOptions FitLog(WalOptions log, RealFileSystem disk)
+    private static WalOptions FitSegmentsToDisk(WalOptions log, RealFileSystem disk)
     {
         const long MiB = 1024 * 1024;
         try
@@ -164,7 +168,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     }
 
     // NodeCore calls these functions only once the node runs, when _space is set.
-    private NodeConfig WithSpace(NodeConfig node) => node with
+    private NodeConfig WithDiskCallbacks(NodeConfig node) => node with
     {
         DefersQuarantine = !Platform.RenamesOpenDirectories,
         HasSpaceForDefault = () => _space.HasSpaceForDefault,
@@ -328,7 +332,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     {
         set
         {
-            foreach (NodeLoop loop in _loops.All) { loop.Guard.Elsewhere = value; }
+            foreach (NodeLoop loop in _loops.All) { loop.Context.Elsewhere = value; }
         }
     }
 
@@ -340,12 +344,12 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     {
         if (level.Kind != ReadKind.Linearizable)
         {
-            ReadResult near = ReadNear(shard, level);
-            if (near.Outcome != RequestOutcome.NoShard || level.Kind == ReadKind.Local) { return new(near); }
+            ReadResult local = ReadLocally(shard, level);
+            if (local.Outcome != RequestOutcome.NoShard || level.Kind == ReadKind.Local) { return new(local); }
         }
 
         NodeLoop loop = _loops.Of(shard) ?? _loops.System;
-        PendingRead request = loop.Guard.Reads.Take() ?? new PendingRead(loop.Guard);
+        PendingRead request = loop.Context.Reads.Take() ?? new PendingRead(loop.Context);
         request.Begin(shard, level, cancellationToken);
         RequestOutcome? refusal = loop.Inbox.PostRequest(
             new(InboxKind.Read, request), shard, 0, out bool helps, DoorThread.TryDefer(loop));
@@ -509,10 +513,10 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// </summary>
     public bool TimesAll
     {
-        get => _loops.System.Guard.Times.TimesAll;
+        get => _loops.System.Context.Times.TimesAll;
         set
         {
-            foreach (NodeLoop loop in _loops.All) { loop.Guard.Times.TimesAll = value; }
+            foreach (NodeLoop loop in _loops.All) { loop.Context.Times.TimesAll = value; }
         }
     }
 
@@ -524,12 +528,12 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public async Task<ImmutableArray<EntryMoments>> MomentsAsync(
         ImmutableArray<(ShardId Shard, LogIndex Entry)> entries)
     {
-        return [.. await Task.WhenAll(entries.Select(one => Look(one.Shard, one.Entry))).ConfigureAwait(false)];
+        return [.. await Task.WhenAll(entries.Select(one => MomentsOf(one.Shard, one.Entry))).ConfigureAwait(false)];
 
-        Task<EntryMoments> Look(ShardId shard, LogIndex entry)
+        Task<EntryMoments> MomentsOf(ShardId shard, LogIndex entry)
         {
             NodeLoop loop = _loops.Of(shard) ?? _loops.System;
-            return loop.CallAsync(() => loop.Guard.Times.Look(shard, entry));
+            return loop.CallAsync(() => loop.Context.Times.MomentsOf(shard, entry));
         }
     }
 
@@ -573,7 +577,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public Task<(LogIndex Applied, ulong Hash)> HashAsync(ShardId shard) => CallAsync(core => core.HashOf(shard));
 
     /// <summary>How often quiesced shards have released their memory.</summary>
-    internal long Rested => _core.Rested;
+    internal long SleepReleases => _core.Rested;
 
     /// <summary>The proposals and reads that the loops have been given so far.</summary>
     internal long Requests => _loops.All.Sum(static loop => loop.Inbox.Requests);
@@ -585,7 +589,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     internal void YieldCache(long bytes) => _core.Cache.Yield(bytes);
 
     /// <summary>Makes an idle node release the buffers that it keeps for the next request.</summary>
-    internal void Rest() => Post(static core => core.Rest());
+    internal void FreeBuffers() => Post(static core => core.Rest());
 
     /// <summary>Returns a snapshot of the node's metrics.</summary>
     public NodeCounters Counters()
@@ -602,7 +606,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             inboxes.Sum(static inbox => inbox.Bytes), waiting, running, loops.Sum(static loop => loop.Turns),
             _loops.All.Max(static loop => loop.SkippedTicks), _space.FreeBytes, _space.IsNearlyFull, _limiter.Rate,
             _limiter.Waited,
-            [.. _network.Links.Values.Select(link => Counters(link.Peer, link.Counts) with { RoundTrips = _roundTrips.Look(link.Peer, link.RoundTrip) })])
+            [.. _network.Links.Values.Select(link =>
+                Counters(link.Peer, link.Counts) with { RoundTrips = _roundTrips.Sample(link.Peer, link.RoundTrip) })])
         {
             LoopCpuTime = new(loops.Sum(static loop => loop.CpuTime.Ticks)),
             Loops = loops,
@@ -622,7 +627,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         ArgumentOutOfRangeException.ThrowIfGreaterThan(command.Length, _options.MaxCommandBytes, nameof(command));
         NodeLoop? owner = _loops.Of(shard);
         NodeLoop loop = owner ?? _loops.System;
-        PendingProposal request = loop.Guard.Proposals.Take() ?? new PendingProposal(loop.Guard);
+        PendingProposal request = loop.Context.Proposals.Take() ?? new PendingProposal(loop.Context);
         request.Begin(shard, command, buffers, cancellationToken);
         request.Identity = identity;
 
@@ -647,7 +652,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
 
     // Reads from the local replica on the calling thread. The result has no view if this node lacks the replica, or
     // cannot tell by itself that the replica is fresh enough.
-    private ReadResult ReadNear(ShardId shard, in ReadLevel level)
+    private ReadResult ReadLocally(ShardId shard, in ReadLevel level)
     {
         while (!_isStopping && !_loops.HasFailed)
         {

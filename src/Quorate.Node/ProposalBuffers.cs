@@ -24,7 +24,7 @@ public sealed class ProposalBuffers
     public Func<int, bool>? AdmitsReply { get; init; }
 
     // The node may still read the command, so it keeps that buffer and gives the caller a copy.
-    internal void LeaveCommand()
+    internal void DetachCommand()
     {
         ByteWriter left = Command;
         Command = new ByteWriter(left.Length);

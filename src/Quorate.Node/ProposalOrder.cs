@@ -12,5 +12,5 @@ public sealed class ProposalOrder : CommandOrder
     /// Completes when the last forwarded command has its outcome, with true if it was applied. Only the shard's event
     /// loop uses it.
     /// </summary>
-    internal Task<bool>? LastRouted { get; set; }
+    internal Task<bool>? LastForwarded { get; set; }
 }

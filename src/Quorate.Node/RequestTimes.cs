@@ -28,7 +28,7 @@ public sealed record RequestTimes(LogIndex Entry, long Asked, long Taken, long L
     public static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(100);
 
     /// <summary><see cref="Slow"/> in <see cref="Stopwatch"/> ticks.</summary>
-    internal static readonly long SlowStamps = (long)(Slow.TotalSeconds * Stopwatch.Frequency);
+    internal static readonly long SlowTicks = (long)(Slow.TotalSeconds * Stopwatch.Frequency);
 
     /// <summary>The time in the loop's inbox.</summary>
     public TimeSpan Queue => Stopwatch.GetElapsedTime(Asked, Taken);

@@ -10,7 +10,7 @@ namespace Quorate.Node;
 /// </remarks>
 internal static class ServerMemory
 {
-    private const long Others = 56L * 1024 * 1024; // Code, stacks, buffers, and the allocator's free lists.
+    private const long OverheadBytes = 56L * 1024 * 1024; // Code, stacks, buffers, and the allocator's free lists.
 
     private static long _trimAbove = long.MaxValue;
 
@@ -21,24 +21,24 @@ internal static class ServerMemory
     /// True if <see cref="Prepare"/> has set a heap limit, and the process uses more than three quarters of its
     /// container's memory.
     /// </summary>
-    public static bool IsShort => _trimAbove != long.MaxValue && Environment.WorkingSet > _trimAbove;
+    public static bool IsLow => _trimAbove != long.MaxValue && Environment.WorkingSet > _trimAbove;
 
     /// <summary>The maximum bytes of one peer's frames that wait for the event loops.</summary>
-    public static int ForFramesOfPeer => (int)Math.Clamp(Available / 32, 64 * 1024 * 1024, 256 * 1024 * 1024);
+    public static int ForPeerFrames => (int)Math.Clamp(Available / 32, 64 * 1024 * 1024, 256 * 1024 * 1024);
 
     /// <summary>Bytes for all memtables: an eighth of the memory, and at least what one busy shard needs.</summary>
     public static long ForMemTables(EngineOptions engine) =>
         Math.Max(Available / 8, (engine.MaxWaitingMemTables + 1L) * engine.MemTableBytes);
 
     /// <summary>Sets the heap limit, if the process runs in a container that needs one.</summary>
-    /// <param name="beside">The maximum bytes that are allocated outside the heap.</param>
-    public static void Prepare(long beside)
+    /// <param name="offHeapBytes">The maximum bytes that are allocated outside the heap.</param>
+    public static void Prepare(long offHeapBytes)
     {
         HeapReserve.Enable();
         GCMemoryInfo memory = GC.GetGCMemoryInfo();
-        long whole = memory.HighMemoryLoadThresholdBytes / 9 * 10; // The threshold is nine tenths of the total memory.
-        if (HeapBytes(whole, memory.TotalAvailableMemoryBytes, beside) is not { } heap) { return; }
-        _trimAbove = whole / 4 * 3;
+        long total = memory.HighMemoryLoadThresholdBytes / 9 * 10; // The threshold is nine tenths of the total memory.
+        if (HeapBytes(total, memory.TotalAvailableMemoryBytes, offHeapBytes) is not { } heap) { return; }
+        _trimAbove = total / 4 * 3;
         if (Platform.UsesLinuxCalls) { Files.Libc.KeepHeapSmall(); }
         AppContext.SetData("GCHeapHardLimit", (ulong)heap);
         try
@@ -52,12 +52,12 @@ internal static class ServerMemory
     }
 
     /// <summary>Returns the heap limit; null to keep the one that the runtime chose or was configured with.</summary>
-    /// <param name="whole">The memory of the container or the machine.</param>
+    /// <param name="total">The memory of the container or the machine.</param>
     /// <param name="allowed">The current heap limit. Outside a container, it is all of the memory.</param>
-    /// <param name="beside">The maximum bytes that are allocated outside the heap.</param>
-    public static long? HeapBytes(long whole, long allowed, long beside)
+    /// <param name="offHeapBytes">The maximum bytes that are allocated outside the heap.</param>
+    public static long? HeapBytes(long total, long allowed, long offHeapBytes)
     {
-        long left = Math.Max(whole / 2, whole - beside - Others);
-        return allowed < whole / 10 * 9 && left < allowed ? left : null;
+        long left = Math.Max(total / 2, total - offHeapBytes - OverheadBytes);
+        return allowed < total / 10 * 9 && left < allowed ? left : null;
     }
 }

@@ -14,7 +14,7 @@ internal static class ServerThreads
     /// </summary>
     public const int PerCore = 8;
 
-    private const int MinShared = 8; // For the sockets and the pool together, in addition to Others.
+    private const int MinShared = 8; // For the sockets and the pool together, in addition to FixedThreads.
     private const int MinJobs = 2;
     private const int MaxJobs = 8;
 
@@ -35,7 +35,7 @@ internal static class ServerThreads
 
     // The threads outside the socket groups and the pool: event loops, the log, jobs and the links to four members; the
     // runtime's timers, sockets and signals; and password verification.
-    private static int Others => 24 + Cores + (Jobs - MinJobs) + LoopsFor(Cores) - 1;
+    private static int FixedThreads => 24 + Cores + (Jobs - MinJobs) + LoopsFor(Cores) - 1;
 
     /// <summary>The maximum number of threads in one group that serves sockets.</summary>
     public static int MaxAtSockets { get; private set; } = PerCore * Cores;
@@ -56,7 +56,7 @@ internal static class ServerThreads
     /// <exception cref="IOException">The system allows too few threads to run a server.</exception>
     public static void Prepare(INodeLog log)
     {
-        int wanted = Others + (2 * MaxAtSockets) + MaxInPool;
+        int wanted = FixedThreads + (2 * MaxAtSockets) + MaxInPool;
         int allowed = CountAllowed(wanted, static thread => thread.UnsafeStart());
         (MaxAtSockets, int inPool) = Share(allowed);
         AllowsTwoSocketGroups = allowed == wanted;
@@ -115,8 +115,13 @@ internal static class ServerThreads
     /// <exception cref="IOException">Too few threads are allowed.</exception>
     public static (int AtSockets, int InPool) Share(int allowed)
     {
-        int left = allowed - Others;
-        if (left < MinShared) { throw new IOException($"the system allows only {allowed} more threads, and a server needs {Others + MinShared}; {HowToAllowMore}"); }
+        int left = allowed - FixedThreads;
+        if (left < MinShared)
+        {
+            throw new IOException(
+                $"the system allows only {allowed} more threads, and a server needs {FixedThreads + MinShared}; "
+                + $"{HowToAllowMore}");
+        }
         int atSockets = Math.Min(PerCore * Cores, left / 3);
         return (atSockets, Math.Min(MaxInPool, left - atSockets));
     }

@@ -15,13 +15,13 @@ internal sealed class EncryptedFileSystem(IFileSystem files, DataKeys keys) : Fo
 
     public override IRecordCipher NewCipher(RecordFile file) => new RecordCipher(keys, file);
 
-    public override IFile Open(string path, OpenMode mode) => HasPages(path)
+    public override IFile Open(string path, OpenMode mode) => IsPageEncrypted(path)
         ? new EncryptedFile(base.Open(path, mode), keys, mode, IsChunk(path))
         : base.Open(path, mode);
 
     private static bool IsChunk(string path) => path.Contains($"/{ChunkDirectory.Name}/", StringComparison.Ordinal);
 
-    private static bool HasPages(ReadOnlySpan<char> path)
+    private static bool IsPageEncrypted(ReadOnlySpan<char> path)
     {
         ReadOnlySpan<char> name = path[(path.LastIndexOf('/') + 1)..];
         bool encryptsRecords =

@@ -30,7 +30,7 @@ public static class KeysFile
         NodeCore.IsEncrypted(directory)
             ? new(Unwrap(directory, masters, out _), RandomNumberGenerator.Fill)
             {
-                IsThrowaway = ThrowawayIn(directory) is not null,
+                IsThrowaway = ReadThrowawayKey(directory) is not null,
             }
             : null;
 
@@ -124,7 +124,7 @@ public static class KeysFile
     private static ImmutableArray<byte[]> Unwrap(IFileSystem directory, MasterKeys? masters, out ulong id)
     {
         byte[] stored = ReadStored(directory, out id);
-        masters = ThrowawayIn(directory) ?? masters;
+        masters = ReadThrowawayKey(directory) ?? masters;
         string needed = $"the data directory is encrypted with master key {MasterKey.Format(id)}";
         if (masters is null)
         {
@@ -148,7 +148,7 @@ public static class KeysFile
         return keys;
     }
 
-    private static MasterKeys? ThrowawayIn(IFileSystem directory) =>
+    private static MasterKeys? ReadThrowawayKey(IFileSystem directory) =>
         CheckedText.Read(directory, Name) is [_, _, _, var key]
             ? MasterKeys.Parse(Name, Encoding.ASCII.GetBytes(key))
             : null;

@@ -9,9 +9,9 @@ namespace Quorate.Node.Files;
  */
 internal sealed class DiskWaits
 {
-    private const int Whole = 1024;
-    private const int Often = Whole / 4;
-    private const int Seldom = Whole / 8;
+    private const int FullShare = 1024;
+    private const int FrequentShare = FullShare / 4;
+    private const int RareShare = FullShare / 8;
     private const int Smoothing = 64;
     // Probes are rare, and half a second of them must be enough to detect a change.
     private const int ProbeSmoothing = 8;
@@ -20,11 +20,11 @@ internal sealed class DiskWaits
 
     // A read counts as a wait above 20 us. A read from the page cache takes about 3 us. One from the disk takes 40 us
     // on a virtual machine, and 10 us on the fastest disks, where waiting matters little.
-    private static readonly long Wait = Stopwatch.Frequency / 50_000;
+    private static readonly long WaitThreshold = Stopwatch.Frequency / 50_000;
 
     // These fields are estimates, so threads may overwrite each other's updates.
     private volatile bool _areFrequent;
-    private int _share; // The moving average of the share of sampled reads that waited, from 0 to Whole.
+    private int _share; // The moving average of the share of sampled reads that waited, from 0 to FullShare.
     private long _nextProbe;
     private long _probeOffset = -1;
 
@@ -47,9 +47,9 @@ internal sealed class DiskWaits
         bool werePrefetched = _areFrequent;
         if (werePrefetched && offset != _probeOffset) { return; }
         int share = _share;
-        share += ((elapsed > Wait ? Whole : 0) - share) / (werePrefetched ? ProbeSmoothing : Smoothing);
+        share += ((elapsed > WaitThreshold ? FullShare : 0) - share) / (werePrefetched ? ProbeSmoothing : Smoothing);
         _share = share;
-        if (share >= Often) { _areFrequent = true; }
-        else if (share <= Seldom) { _areFrequent = false; }
+        if (share >= FrequentShare) { _areFrequent = true; }
+        else if (share <= RareShare) { _areFrequent = false; }
     }
 }

@@ -38,7 +38,7 @@ public readonly record struct DiskSpace(long TotalBytes, long FreeBytes)
 public sealed class RealFileSystem : IFileSystem
 {
     // Read-only files get a quarter of the process's descriptors. Clients may get half (ConnectionBudget).
-    private const int ReadPart = 4;
+    private const int ReadFilesDivisor = 4;
 
     private readonly string _root;
     private readonly DiskWaits _waits = new();
@@ -48,7 +48,7 @@ public sealed class RealFileSystem : IFileSystem
     /// <param name="root">Path of the directory, absolute or relative to the current one.</param>
     /// <exception cref="DiskException">It cannot be created, or is not a directory.</exception>
     public RealFileSystem(string root)
-        : this(root, OpenFiles.Limit() is > 0 and var limit ? limit / ReadPart : long.MaxValue)
+        : this(root, OpenFiles.Limit() is > 0 and var limit ? limit / ReadFilesDivisor : long.MaxValue)
     {
     }
 
@@ -161,8 +161,8 @@ public sealed class RealFileSystem : IFileSystem
         FileMode how = mode == OpenMode.Create ? FileMode.CreateNew : FileMode.Open;
         SafeFileHandle handle = OpenHandle(path, how, FileAccess.ReadWrite);
         if (!path.Contains('/', StringComparison.Ordinal)) { RestrictToOwner(path); }
-        return mode == OpenMode.ReadWrite && IsOfLog(path)
-            ? new LogFile(path, Full(path), handle, _waits, Reserve) { Syncs = Syncs }
+        return mode == OpenMode.ReadWrite && IsLogPath(path)
+            ? new LogFile(path, FullPath(path), handle, _waits, Reserve) { Syncs = Syncs }
             : new RealFile(path, handle, _waits, Reserve) { Syncs = Syncs };
     }
 
@@ -172,11 +172,11 @@ public sealed class RealFileSystem : IFileSystem
         // File.Exists returns false for every error, and a failed lookup must not be mistaken for a missing file.
         if (Platform.IsWindows)
         {
-            try { return WindowsFiles.Exists(Full(path)); }
+            try { return WindowsFiles.Exists(FullPath(path)); }
             catch (Exception e) when (DiskExceptions.IsDiskError(e)) { throw DiskExceptions.FromException(e, "look up", path); }
         }
 
-        if (Libc.Access(Full(path), mode: 0) == 0) { return true; }
+        if (Libc.Access(FullPath(path), mode: 0) == 0) { return true; }
         int errno = Marshal.GetLastPInvokeError();
         return errno is Libc.NoEntry or Libc.NotDirectory ? false : throw DiskExceptions.FromErrno(errno, "look up", path);
     }
@@ -186,7 +186,7 @@ public sealed class RealFileSystem : IFileSystem
     {
         try
         {
-            string[] names = Directory.GetFileSystemEntries(Full(directory));
+            string[] names = Directory.GetFileSystemEntries(FullPath(directory));
             for (int i = 0; i < names.Length; i++) { names[i] = Path.GetFileName(names[i]); }
             Array.Sort(names, string.CompareOrdinal);
             return names;
@@ -198,7 +198,7 @@ public sealed class RealFileSystem : IFileSystem
     public void CreateDirectory(string path)
     {
         int releases = Reserve.Releases;
-        try { Directory.CreateDirectory(Full(path)); }
+        try { Directory.CreateDirectory(FullPath(path)); }
         catch (Exception e) when (DiskExceptions.IsDiskError(e))
         {
             DiskException refusal = DiskExceptions.FromException(e, "create", path);
@@ -217,8 +217,8 @@ public sealed class RealFileSystem : IFileSystem
         _handles.Pin(path);
         try
         {
-            if (Platform.IsWindows) { WindowsFiles.DeleteDirectory(Full(path), path); }
-            else { Directory.Delete(Full(path), recursive: true); }
+            if (Platform.IsWindows) { WindowsFiles.DeleteDirectory(FullPath(path), path); }
+            else { Directory.Delete(FullPath(path), recursive: true); }
         }
         catch (DirectoryNotFoundException) { }
         catch (Exception e) when (DiskExceptions.IsDiskError(e)) { throw DiskExceptions.FromException(e, "delete", path); }
@@ -230,8 +230,11 @@ public sealed class RealFileSystem : IFileSystem
         _handles.Pin(path);
 
         // File.Delete is avoided, because it succeeds if the file does not exist.
-        if (Platform.IsWindows) { WindowsFiles.Delete(Full(path), path); }
-        else if (Libc.Unlink(Full(path)) != 0) { throw DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "delete", path); }
+        if (Platform.IsWindows) { WindowsFiles.Delete(FullPath(path), path); }
+        else if (Libc.Unlink(FullPath(path)) != 0)
+        {
+            throw DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "delete", path);
+        }
     }
 
     /// <inheritdoc/>
@@ -239,8 +242,8 @@ public sealed class RealFileSystem : IFileSystem
     {
         _handles.Pin(from);
         _handles.Pin(to);
-        if (Platform.IsWindows) { WindowsFiles.Rename(Full(from), Full(to), from); }
-        else if (Libc.Rename(Full(from), Full(to)) != 0)
+        if (Platform.IsWindows) { WindowsFiles.Rename(FullPath(from), FullPath(to), from); }
+        else if (Libc.Rename(FullPath(from), FullPath(to)) != 0)
         {
             throw DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "rename", from);
         }
@@ -249,8 +252,11 @@ public sealed class RealFileSystem : IFileSystem
     /// <inheritdoc/>
     public void HardLink(string existing, string added)
     {
-        if (Platform.IsWindows) { WindowsFiles.Link(Full(existing), Full(added), existing); }
-        else if (Libc.Link(Full(existing), Full(added)) != 0) { throw DiskExceptions.FromLink(Marshal.GetLastPInvokeError(), existing); }
+        if (Platform.IsWindows) { WindowsFiles.Link(FullPath(existing), FullPath(added), existing); }
+        else if (Libc.Link(FullPath(existing), FullPath(added)) != 0)
+        {
+            throw DiskExceptions.FromLink(Marshal.GetLastPInvokeError(), existing);
+        }
     }
 
     /// <inheritdoc/>
@@ -259,7 +265,7 @@ public sealed class RealFileSystem : IFileSystem
         if (Syncs == SyncMode.None) { return; }
         if (Platform.IsWindows)
         {
-            WindowsFiles.SyncDirectory(Full(directory), directory);
+            WindowsFiles.SyncDirectory(FullPath(directory), directory);
             return;
         }
 
@@ -270,18 +276,18 @@ public sealed class RealFileSystem : IFileSystem
         }
     }
 
-    private static bool IsOfLog(string path) => path.StartsWith(NodeCore.WalDirectory, StringComparison.Ordinal)
+    private static bool IsLogPath(string path) => path.StartsWith(NodeCore.WalDirectory, StringComparison.Ordinal)
         && path.AsSpan(NodeCore.WalDirectory.Length) is [] or ['/', ..];
 
     // Frees a descriptor or waits for one, and returns true if the caller should retry. Only the log and reopened files
     // wait: a failed job is repeated, but a failure in the log, or in a read that applies an entry, would be fatal.
     private bool TryGetDescriptor(DiskException refusal, bool isReopened = false) =>
         refusal.Fault == DiskFault.TooManyFiles && (_handles.TryFreeDescriptor()
-            || ((isReopened || IsOfLog(refusal.FilePath)) && WaitForDescriptor?.Invoke(refusal) == true));
+            || ((isReopened || IsLogPath(refusal.FilePath)) && WaitForDescriptor?.Invoke(refusal) == true));
 
     private SafeFileHandle OpenHandle(string path, FileMode how, FileAccess access, bool isReopened = false)
     {
-        string full = Full(path);
+        string full = FullPath(path);
         while (true)
         {
             int releases = Reserve.Releases;
@@ -307,8 +313,8 @@ public sealed class RealFileSystem : IFileSystem
             | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
         try
         {
-            UnixFileMode mode = File.GetUnixFileMode(Full(name));
-            if ((mode & Shared) != 0) { File.SetUnixFileMode(Full(name), mode & ~Shared); }
+            UnixFileMode mode = File.GetUnixFileMode(FullPath(name));
+            if ((mode & Shared) != 0) { File.SetUnixFileMode(FullPath(name), mode & ~Shared); }
         }
         catch (Exception e) when (DiskExceptions.IsDiskError(e))
         {
@@ -320,7 +326,7 @@ public sealed class RealFileSystem : IFileSystem
     {
         while (true)
         {
-            SafeFileHandle handle = Libc.OpenDirectory(Full(directory));
+            SafeFileHandle handle = Libc.OpenDirectory(FullPath(directory));
             if (!handle.IsInvalid) { return handle; }
             DiskException refusal = DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "open", directory);
             handle.Dispose();
@@ -328,7 +334,7 @@ public sealed class RealFileSystem : IFileSystem
         }
     }
 
-    private string Full(string path)
+    private string FullPath(string path)
     {
         if (path is "" or ".") { return _root; }
         foreach (Range part in path.AsSpan().Split('/'))

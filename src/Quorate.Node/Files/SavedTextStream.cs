@@ -9,9 +9,9 @@ namespace Quorate.Node.Files;
 /// <param name="input">The source, which is disposed of with this stream.</param>
 internal sealed class SavedTextStream(Stream input) : Stream
 {
-    private readonly byte[] _piece = new byte[256 * 1024];
+    private readonly byte[] _buffer = new byte[256 * 1024];
     private ReadOnlyMemory<byte> _ready;
-    private (Encoding Encoding, Decoder Decoder)? _wide;
+    private (Encoding Encoding, Decoder Decoder)? _transcoding;
     private bool _hasBegun;
     private bool _hasEnded;
     private long _line = 1;
@@ -35,8 +35,8 @@ internal sealed class SavedTextStream(Stream input) : Stream
     {
         while (_ready.IsEmpty && !_hasEnded)
         {
-            if (_hasBegun && _wide is null) { return input.Read(buffer, offset, count); }
-            _ready = ToUtf8(_hasBegun ? _piece.AsMemory(0, Fill(0)) : Begin());
+            if (_hasBegun && _transcoding is null) { return input.Read(buffer, offset, count); }
+            _ready = ToUtf8(_hasBegun ? _buffer.AsMemory(0, Fill(0)) : Begin());
         }
 
         count = Math.Min(count, _ready.Length);
@@ -67,32 +67,32 @@ internal sealed class SavedTextStream(Stream input) : Stream
     {
         _hasBegun = true;
         ReadOnlyMemory<byte> start = default;
-        while (!_hasEnded && SavedText.MayBeginMark(start)) { start = _piece.AsMemory(0, Fill(start.Length)); }
+        while (!_hasEnded && SavedText.MayBeginMark(start)) { start = _buffer.AsMemory(0, Fill(start.Length)); }
         if (SavedText.MarkedEncoding(start) is not { } marked) { return start; }
-        if (marked is not UTF8Encoding) { _wide = (marked, marked.GetDecoder()); }
+        if (marked is not UTF8Encoding) { _transcoding = (marked, marked.GetDecoder()); }
         return start[marked.Preamble.Length..];
     }
 
     private int Fill(int held)
     {
-        int read = input.Read(_piece, held, _piece.Length - held);
+        int read = input.Read(_buffer, held, _buffer.Length - held);
         _hasEnded = read == 0;
         return held + read;
     }
 
     private ReadOnlyMemory<byte> ToUtf8(ReadOnlyMemory<byte> bytes)
     {
-        if (_wide is not { } wide) { return bytes; }
-        char[] chars = new char[wide.Encoding.GetMaxCharCount(bytes.Length)];
+        if (_transcoding is not { } transcoding) { return bytes; }
+        char[] chars = new char[transcoding.Encoding.GetMaxCharCount(bytes.Length)];
         try
         {
-            int count = wide.Decoder.GetChars(bytes.Span, chars, flush: _hasEnded);
+            int count = transcoding.Decoder.GetChars(bytes.Span, chars, flush: _hasEnded);
             _line += chars.AsSpan(0, count).Count('\n');
             return Encoding.UTF8.GetBytes(chars, 0, count);
         }
         catch (DecoderFallbackException e)
         {
-            throw SavedText.Invalid(wide.Encoding, bytes.Span, e, _line);
+            throw SavedText.Invalid(transcoding.Encoding, bytes.Span, e, _line);
         }
     }
 }

@@ -38,13 +38,13 @@ internal sealed class LineFormatter
                 AppendJson(line.Append(','), new("ts", time));
                 AppendJson(line.Append(','), new("msg", Message(name, fields)));
                 AppendJson(line.Append(','), new("event", name));
-                foreach (LogField field in fields) { AppendRest(line, field); }
+                foreach (LogField field in fields) { AppendExtraField(line, field); }
                 line.Append('}');
                 break;
             default:
                 line.Append(time).Append('\t').Append(level).Append('\t').Append(OneLine(Message(name, fields))).Append("\t{");
                 AppendJson(line, new("event", name));
-                foreach (LogField field in fields) { AppendRest(line, field); }
+                foreach (LogField field in fields) { AppendExtraField(line, field); }
                 line.Append('}');
                 break;
         }
@@ -63,7 +63,7 @@ internal sealed class LineFormatter
         return name.Replace('-', ' ');
     }
 
-    private static void AppendRest(StringBuilder line, LogField field)
+    private static void AppendExtraField(StringBuilder line, LogField field)
     {
         if (field.Key != MessageKey) { AppendJson(line.Append(','), field); }
     }

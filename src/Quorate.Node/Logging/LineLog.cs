@@ -30,7 +30,7 @@ public sealed class LineLog : INodeLog, IDisposable
     private readonly object _gate = new();
     private readonly Queue<string> _lines = new();
     private readonly Stream[] _streams;
-    private readonly LineFormatter _form;
+    private readonly LineFormatter _formatter;
     private readonly LogSeverity _minSeverity;
     private readonly Thread _writer;
     private long _dropped;
@@ -54,7 +54,7 @@ public sealed class LineLog : INodeLog, IDisposable
     public LineLog(IEnumerable<Stream> streams, LogFormat format, LogSeverity minSeverity, TimeProvider? clock = null)
     {
         _streams = [.. streams];
-        _form = new LineFormatter(format, clock ?? TimeProvider.System);
+        _formatter = new LineFormatter(format, clock ?? TimeProvider.System);
         _minSeverity = minSeverity;
         _writer = new Thread(WriteLines) { IsBackground = true, Name = "quorate-log" };
         _writer.Start();
@@ -64,7 +64,7 @@ public sealed class LineLog : INodeLog, IDisposable
     public void Write(LogSeverity severity, string name, params ReadOnlySpan<LogField> fields)
     {
         if (severity < _minSeverity) { return; }
-        string line = _form.Render(severity, name, fields);
+        string line = _formatter.Render(severity, name, fields);
         lock (_gate)
         {
             if (_closed) { return; }
@@ -119,7 +119,7 @@ public sealed class LineLog : INodeLog, IDisposable
                 line = _lines.Dequeue();
                 if (_dropped > 0 && _lines.Count == 0)
                 {
-                    line += _form.Render(LogSeverity.Warning, "log-lines-dropped", [new("count", _dropped)]);
+                    line += _formatter.Render(LogSeverity.Warning, "log-lines-dropped", [new("count", _dropped)]);
                     _dropped = 0;
                 }
 

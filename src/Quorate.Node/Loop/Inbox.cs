@@ -37,7 +37,7 @@ internal readonly record struct InboxItem(
 internal sealed class Inbox(int maxRequests, long maxRequestBytes)
 {
     private const int SmallBytes = 4096;
-    private const int RoundBytes = 32 * 1024; // An entry with about a hundred small writes.
+    private const int MaxHelpBytes = 32 * 1024; // An entry with about a hundred small writes.
 
     private readonly object _gate = new();
     private readonly InboxLimits _limits = new(maxRequests, maxRequestBytes);
@@ -79,7 +79,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     }
 
     /// <summary>True if a helper can handle the waiting items sooner than the loop's thread would wake up.</summary>
-    public bool HasLittle
+    public bool HasFewItems
     {
         get { lock (_gate) { return !_mustPause && (_count is 1 or 2 || (_count > 0 && DoorThread.IsLent)); } }
     }
@@ -149,7 +149,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         long bytes = 0;
         foreach (LogBatch batch in batches) { bytes += batch.Loop == loop ? batch.Records.Bytes : 0; }
         bool isSmall =
-            DoorThread.IsLent || (hasTime ? bytes <= RoundBytes : batches.Count == 1 && bytes <= SmallBytes);
+            DoorThread.IsLent || (hasTime ? bytes <= MaxHelpBytes : batches.Count == 1 && bytes <= SmallBytes);
         lock (_gate)
         {
             if (_isClosed) { return false; }
@@ -171,7 +171,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         lock (_gate)
         {
             if (_isClosed) { return false; }
-            bool helps = mayHelp && item.Frame.Length <= RoundBytes && TryBeginHelp();
+            bool helps = mayHelp && item.Frame.Length <= MaxHelpBytes && TryBeginHelp();
             Add(item);
             return helps;
         }

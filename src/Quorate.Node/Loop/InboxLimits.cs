@@ -13,9 +13,9 @@ internal sealed class InboxLimits(int maxRequests, long maxBytes)
     private const int RequestBytes = 256; // The memory that a request takes in addition to its command.
     private const int ReserveParts = 16;
 
-    private readonly Dictionary<ShardId, Use> _inReserve = [];
-    private Use _system;
-    private Use _data;
+    private readonly Dictionary<ShardId, Usage> _inReserve = [];
+    private Usage _system;
+    private Usage _data;
 
     public (int Requests, long Bytes) Waiting => (_system.Requests + _data.Requests, _system.Bytes + _data.Bytes);
 
@@ -24,17 +24,17 @@ internal sealed class InboxLimits(int maxRequests, long maxBytes)
     {
         long bytes = RequestBytes + (long)commandBytes;
         bool isSystem = ShardLoop.IsSystemShard(shard);
-        ref Use use = ref isSystem ? ref _system : ref _data;
-        if (!use.Fits(bytes, maxRequests, maxBytes)) { return false; }
-        if (!isSystem && !use.Fits(bytes, maxRequests - (maxRequests / 4), maxBytes - (maxBytes / 4)))
+        ref Usage usage = ref isSystem ? ref _system : ref _data;
+        if (!usage.Fits(bytes, maxRequests, maxBytes)) { return false; }
+        if (!isSystem && !usage.Fits(bytes, maxRequests - (maxRequests / 4), maxBytes - (maxBytes / 4)))
         {
             ShardId keyspace = keyspaceOf(shard);
-            Use own = _inReserve.GetValueOrDefault(keyspace);
+            Usage own = _inReserve.GetValueOrDefault(keyspace);
             if (!own.Fits(bytes, maxRequests / ReserveParts, maxBytes / ReserveParts)) { return false; }
             _inReserve[keyspace] = own.With(bytes);
         }
 
-        use = use.With(bytes);
+        usage = usage.With(bytes);
         return true;
     }
 
@@ -45,12 +45,12 @@ internal sealed class InboxLimits(int maxRequests, long maxBytes)
         _inReserve.Clear();
     }
 
-    private readonly record struct Use(int Requests, long Bytes)
+    private readonly record struct Usage(int Requests, long Bytes)
     {
         // The first request always fits, so that no limit makes a large command impossible.
         public bool Fits(long bytes, int maxRequests, long maxBytes) =>
             Requests == 0 || (Requests < maxRequests && Bytes + bytes <= maxBytes);
 
-        public Use With(long bytes) => new(Requests + 1, Bytes + bytes);
+        public Usage With(long bytes) => new(Requests + 1, Bytes + bytes);
     }
 }

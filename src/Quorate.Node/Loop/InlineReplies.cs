@@ -15,11 +15,11 @@ namespace Quorate.Node.Loop;
  */
 internal static class InlineReplies
 {
-    private const int MaxAtDoor = 64; // Further replies go to the thread pool, which writes them in parallel.
+    private const int MaxOnDoorThread = 64; // Further replies go to the thread pool, which writes them in parallel.
     private const int GroupSize = 32;
     private const long PoolMilliseconds = 1000;
 
-    private static readonly SpareRequests<Group> SpareGroups = new();
+    private static readonly BoundedPool<Group> SpareGroups = new();
 
     // When a reply last waited for the disk, in Environment.TickCount64.
     private static long _lastWait = -PoolMilliseconds;
@@ -28,10 +28,10 @@ internal static class InlineReplies
     private static bool _isHelping;
 
     [ThreadStatic]
-    private static List<IThreadPoolWorkItem>? _answering;
+    private static List<IThreadPoolWorkItem>? _running;
 
     [ThreadStatic]
-    private static int _next; // The index in _answering of the next item to run.
+    private static int _next; // The index in _running of the next item to run.
 
     [ThreadStatic]
     private static List<IThreadPoolWorkItem>? _completed;
@@ -72,7 +72,7 @@ internal static class InlineReplies
         }
 
         if (mayGroup && _group is not null) { return false; }
-        if (all.Count >= (DoorThread.IsLent && !readsDisk ? MaxAtDoor : 1)) { return false; }
+        if (all.Count >= (DoorThread.IsLent && !readsDisk ? MaxOnDoorThread : 1)) { return false; }
         if (mayRead && !DoorThread.IsLent && Environment.TickCount64 - Volatile.Read(ref _lastWait) < PoolMilliseconds) { return false; }
         all.Add(completed);
         _keepsWrite = mayGroup;
@@ -85,7 +85,7 @@ internal static class InlineReplies
         if (_completed is not { Count: > 0 } completed) { return; }
         _completed = _spare; // A caller that gets its reply may send a request at once, and so reenter this method.
         _spare = null;
-        Answer(completed);
+        RunReplies(completed);
         _spare = completed;
     }
 
@@ -110,22 +110,22 @@ internal static class InlineReplies
     // Returns true if this thread will run the send after its current replies, so that they share one system call.
     public static bool TryFollow(IThreadPoolWorkItem send)
     {
-        _answering?.Add(send);
-        return _answering is not null;
+        _running?.Add(send);
+        return _running is not null;
     }
 
     // The thread is about to wait for the disk, so it passes its remaining replies to the pool.
     public static void NoteWait()
     {
-        if (_answering is null) { return; }
+        if (_running is null) { return; }
         Volatile.Write(ref _lastWait, Environment.TickCount64);
         PassToPool();
     }
 
     private static void PassToPool()
     {
-        if (_answering is not { } answering) { return; }
-        while (_next < answering.Count) { ThreadPool.UnsafeQueueUserWorkItem(answering[_next++], preferLocal: false); }
+        if (_running is not { } running) { return; }
+        while (_next < running.Count) { ThreadPool.UnsafeQueueUserWorkItem(running[_next++], preferLocal: false); }
     }
 
     private static void QueueGroup()
@@ -135,17 +135,17 @@ internal static class InlineReplies
     }
 
     // This is reentrant: a caller that gets its reply may send its next request, and run a turn.
-    private static void Answer(List<IThreadPoolWorkItem> completed)
+    private static void RunReplies(List<IThreadPoolWorkItem> completed)
     {
-        (IInlineCaller?, List<IThreadPoolWorkItem>?, int) outer = (DoorThread.Caller, _answering, _next);
-        (DoorThread.Caller, _answering, _next) = (null, completed, 0);
+        (IInlineCaller?, List<IThreadPoolWorkItem>?, int) outer = (DoorThread.Caller, _running, _next);
+        (DoorThread.Caller, _running, _next) = (null, completed, 0);
         try
         {
             while (_next < completed.Count) { completed[_next++].Execute(); }
         }
         finally
         {
-            (DoorThread.Caller, _answering, _next) = outer;
+            (DoorThread.Caller, _running, _next) = outer;
             completed.Clear();
         }
     }
@@ -156,8 +156,8 @@ internal static class InlineReplies
 
         public void Execute()
         {
-            Answer(Completed);
-            SpareGroups.Give(this);
+            RunReplies(Completed);
+            SpareGroups.Return(this);
         }
     }
 }

@@ -17,7 +17,7 @@ internal sealed class NodeLoop : INodeHost
     // A loop without a turn for this long is stalled. By default, even an idle loop has about ten turns a second.
     public const int StallSeconds = 5;
 
-    private const int MaxTurnsAtDoor = 8;
+    private const int MaxDoorThreadTurns = 8;
     private const int TurnsPerSample = 13; // For CPU time. A prime, because turns repeat in short cycles.
     private const int TicksAfterJob = 10; // A finished background job often starts another at a later tick.
 
@@ -47,7 +47,7 @@ internal sealed class NodeLoop : INodeHost
             AcceptsHelp = _slowdown == 0,
         };
         _clock = new(options.Node.TickMilliseconds);
-        _statuses = new(loops.Statuses, Guard.Times);
+        _statuses = new(loops.Statuses, Context.Times);
         _thread = new(Run) { IsBackground = true, Name = index == 0 ? "quorate-loop" : $"quorate-loop-{index}" };
     }
 
@@ -55,7 +55,7 @@ internal sealed class NodeLoop : INodeHost
 
     public Inbox Inbox { get; }
 
-    public LoopGuard Guard { get; } = new();
+    public LoopContext Context { get; } = new();
 
     public long Turns => Volatile.Read(ref _turns);
 
@@ -132,8 +132,8 @@ internal sealed class NodeLoop : INodeHost
         DoorThread.RunsLoop = true;
         try
         {
-            int maxTurns = DoorThread.IsLent ? MaxTurnsAtDoor : 3;
-            for (int turn = 0; turn < maxTurns && (hasMore || Inbox.HasLittle) && !Guard.HasFailed; turn++)
+            int maxTurns = DoorThread.IsLent ? MaxDoorThreadTurns : 3;
+            for (int turn = 0; turn < maxTurns && (hasMore || Inbox.HasFewItems) && !Context.HasFailed; turn++)
             {
                 hasMore = RunTurn(Inbox.TakeToHelp());
                 if (!_loop.IsBusy) { continue; }
@@ -149,17 +149,17 @@ internal sealed class NodeLoop : INodeHost
         {
             bool sleepsTooLong = _clock.IsPostponed && !MayPostpone;
             DoorThread.RunsLoop = false;
-            Inbox.EndHelp(hasMore || sleepsTooLong || _stopUntil != long.MaxValue || Guard.HasFailed);
+            Inbox.EndHelp(hasMore || sleepsTooLong || _stopUntil != long.MaxValue || Context.HasFailed);
             InlineReplies.EndHelp();
         }
     }
 
     /// <summary>Leaves a granted turn to the loop's own thread.</summary>
-    public void LeaveHelp() => Inbox.EndHelp(hasMore: true);
+    public void CancelHelp() => Inbox.EndHelp(hasMore: true);
 
     void INodeHost.Send(NodeId to, ReadOnlyMemory<byte> frame, bool isUrgent)
     {
-        if (!Guard.HasFailed) { _loops.Network.Send(to, frame.Span, isUrgent); }
+        if (!Context.HasFailed) { _loops.Network.Send(to, frame.Span, isUrgent); }
     }
 
     void INodeHost.Persist(LogBatch batch) => _loops.Sync.Post(batch);
@@ -184,14 +184,14 @@ internal sealed class NodeLoop : INodeHost
 
     void INodeHost.Published(ShardId shard)
     {
-        Guard.Times.Published();
+        Context.Times.Published();
         _loops.Listeners.Notify(shard);
     }
 
     void INodeHost.Progressed(ShardId shard, LogIndex last, LogIndex durable, LogIndex commit) =>
-        Guard.Times.Progressed(shard, last, durable, commit);
+        Context.Times.Progressed(shard, last, durable, commit);
 
-    void INodeHost.Applied(ShardId shard, LogIndex index) => Guard.Times.Applied(shard, index);
+    void INodeHost.Applied(ShardId shard, LogIndex index) => Context.Times.Applied(shard, index);
 
     bool INodeHost.TryPause() => Inbox.TryPause();
 
@@ -208,7 +208,7 @@ internal sealed class NodeLoop : INodeHost
         try
         {
             bool hasMore = true; // Opening the replicas may have left work to do.
-            while (!Guard.HasFailed && !Inbox.IsClosed && !HasStopped())
+            while (!Context.HasFailed && !Inbox.IsClosed && !HasStopped())
             {
                 int postponable = MayPostpone ? _loop.TicksBeforeHeartbeat : 0;
                 ReadOnlySpan<InboxItem> items = Inbox.Take(hasMore ? 0 : _clock.MillisecondsLeft(postponable));
@@ -230,7 +230,7 @@ internal sealed class NodeLoop : INodeHost
     private bool RunTurn(ReadOnlySpan<InboxItem> items)
     {
         HeapReserve.Keep();
-        Guard.Times.BeginTurn();
+        Context.Times.BeginTurn();
         Volatile.Write(ref _stallsAt, Environment.TickCount64 + (StallSeconds * 1000));
         TimeSpan? began = _turns % TurnsPerSample == 0 ? Libc.ThreadTime() : null;
         _loop.BeginTurn();
@@ -274,14 +274,14 @@ internal sealed class NodeLoop : INodeHost
         {
             case InboxKind.Proposal:
                 var proposal = (PendingProposal)item.Subject!;
-                Guard.Pending.Add(proposal);
-                proposal.Taken = Guard.Times.Turn;
+                Context.Pending.Add(proposal);
+                proposal.Taken = Context.Times.Turn;
                 _loop.Propose(proposal);
                 break;
             case InboxKind.Read:
                 var read = (PendingRead)item.Subject!;
-                Guard.Pending.Add(read);
-                read.Taken = Guard.Times.Turn;
+                Context.Pending.Add(read);
+                read.Taken = Context.Times.Turn;
                 _loop.Read(read);
                 break;
             case InboxKind.Frame: Receive((PeerLink)item.Subject!, (PeerConnection)item.Detail!, item); break;
@@ -343,7 +343,7 @@ internal sealed class NodeLoop : INodeHost
 
         // The requests that NodeCore has seen may have taken effect, or may still. After a graceful stop, closing the
         // replicas completes them.
-        if (Guard.HasFailed) { Guard.Pending.AbandonAll(RequestOutcome.Unknown); }
+        if (Context.HasFailed) { Context.Pending.AbandonAll(RequestOutcome.Unknown); }
         if (Index > 0) { return; }
         foreach (NodeLoop other in _loops.All.Skip(1))
         {

@@ -57,7 +57,7 @@ internal sealed class NodeLoops : IPeerReceiver
 
     public Task GivenUp => _givenUp.Task;
 
-    public bool HasFailed => System.Guard.HasFailed;
+    public bool HasFailed => System.Context.HasFailed;
 
     /// <summary>The highest <see cref="ShardStatus.WritePressure"/> of all shards.</summary>
     public int MaxPressure => All.Max(static loop => loop.MaxPressure);
@@ -91,7 +91,7 @@ internal sealed class NodeLoops : IPeerReceiver
     /// <summary>Stops all loops from acknowledging, sending or accepting anything.</summary>
     public void Halt()
     {
-        foreach (NodeLoop loop in All) { loop.Guard.HasFailed = true; }
+        foreach (NodeLoop loop in All) { loop.Context.HasFailed = true; }
         foreach (NodeLoop loop in All) { loop.Inbox.Close(); }
     }
 
@@ -134,9 +134,9 @@ internal sealed class NodeLoops : IPeerReceiver
     // share of the frame's bytes to the link's receive limit.
     void IPeerReceiver.Received(PeerLink link, PeerConnection connection, ReadOnlyMemory<byte> frame)
     {
-        long heardAt = connection.HeardAt;
-        uint loops = Core.LoopsFor(link.Peer, frame, ref heardAt);
-        connection.HeardAt = heardAt;
+        long livenessPeriod = connection.LastLivenessPeriod;
+        uint loops = Core.LoopsFor(link.Peer, frame, ref livenessPeriod);
+        connection.LastLivenessPeriod = livenessPeriod;
         Invariant.Holds(loops != 0, $"no loop would release the {frame.Length} bytes of a frame from {link.Peer}");
         for (int left = frame.Length; loops != 0;)
         {

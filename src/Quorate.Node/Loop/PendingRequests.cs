@@ -59,7 +59,7 @@ internal sealed class PendingList
  */
 internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueTaskSource<ProposeResult>, IThreadPoolWorkItem
 {
-    private readonly LoopGuard _guard;
+    private readonly LoopContext _context;
     private ManualResetValueTaskSourceCore<ProposeResult> _source;
     private CancellationTokenRegistration _cancellation;
     private ProposalBuffers? _buffers;
@@ -68,10 +68,10 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     private int _isEnded; // Only the thread that changes it from 0 to 1 sets the result. It is 0 in the pool.
     private bool _isCancellable;
     private bool _repliesInline;
-    private bool _isFree; // The request has ended, and only its caller still refers to it.
+    private bool _isReusable; // The request has ended, and only its caller still refers to it.
 
     [SetsRequiredMembers]
-    public PendingProposal(LoopGuard guard) => _guard = guard;
+    public PendingProposal(LoopContext context) => _context = context;
 
     public IPendingRequest? Next { get; set; }
 
@@ -93,15 +93,18 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
 
     public override void Complete(RequestOutcome outcome, ReadOnlySpan<byte> reply)
     {
-        _guard.Pending.Remove(this);
+        _context.Pending.Remove(this);
         // A failed node acknowledges nothing, not even a command that completed at the moment of the failure.
-        if (_guard.HasFailed && outcome == RequestOutcome.Done) { outcome = RequestOutcome.Unknown; }
+        if (_context.HasFailed && outcome == RequestOutcome.Done) { outcome = RequestOutcome.Unknown; }
         if (Interlocked.Exchange(ref _isEnded, 1) != 0) { return; }
         bool isUnregistered = !_isCancellable || _cancellation.Unregister();
-        bool isReleased = !IsHeld && !_guard.HasFailed;
-        if (!isReleased) { _buffers?.LeaveCommand(); }
-        _isFree = isReleased && isUnregistered;
-        End(new ProposeResult(outcome, outcome == RequestOutcome.Done ? Kept(reply) : default) { Times = _guard.Times.Of(Shard, Entry, outcome, _submitted, Taken) });
+        bool isReleased = !IsHeld && !_context.HasFailed;
+        if (!isReleased) { _buffers?.DetachCommand(); }
+        _isReusable = isReleased && isUnregistered;
+        End(new ProposeResult(outcome, outcome == RequestOutcome.Done ? CopyReply(reply) : default)
+        {
+            Times = _context.Times.Of(Shard, Entry, outcome, _submitted, Taken),
+        });
     }
 
     // After a cancellation, the buffers belong to the caller again.
@@ -110,13 +113,13 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
 
     public override bool TryGoOn(in CommandIdentity identity, bool wasSent)
     {
-        if (_guard.Elsewhere is not { } elsewhere || Volatile.Read(ref _isEnded) != 0) { return false; }
+        if (_context.Elsewhere is not { } elsewhere || Volatile.Read(ref _isEnded) != 0) { return false; }
         var order = (ProposalOrder?)Order;
         if (order is { IsBroken: true }) { return false; }
-        _guard.Pending.Remove(this);
+        _context.Pending.Remove(this);
         var command = new OrphanedProposal(Shard, identity, wasSent, Command);
-        Task<bool> routed = ForwardAsync(elsewhere, command, order?.LastRouted);
-        order?.LastRouted = routed;
+        Task<bool> routed = ForwardAsync(elsewhere, command, order?.LastForwarded);
+        order?.LastForwarded = routed;
         return true;
     }
 
@@ -144,19 +147,19 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
         bool isApplied = result.Outcome == RequestOutcome.Done;
         if (Interlocked.Exchange(ref _isEnded, 1) != 0) { return isApplied; }
         _cancellation.Unregister();
-        _buffers?.LeaveCommand();
-        End(result with { Reply = result.Outcome == RequestOutcome.Done ? Kept(result.Reply.Span) : default });
+        _buffers?.DetachCommand();
+        End(result with { Reply = result.Outcome == RequestOutcome.Done ? CopyReply(result.Reply.Span) : default });
         return isApplied;
     }
 
     private void Cancel()
     {
         if (Interlocked.Exchange(ref _isEnded, 1) != 0) { return; }
-        _buffers?.LeaveCommand();
+        _buffers?.DetachCommand();
         End(new(RequestOutcome.Unknown, default));
     }
 
-    private ReadOnlyMemory<byte> Kept(ReadOnlySpan<byte> reply)
+    private ReadOnlyMemory<byte> CopyReply(ReadOnlySpan<byte> reply)
     {
         if (_buffers is null) { return ByteArrays.Copy(reply); }
         _buffers.Reply.Clear(mostKept: 64 * 1024);
@@ -177,11 +180,12 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     ProposeResult IValueTaskSource<ProposeResult>.GetResult(short token)
     {
         ProposeResult result = _source.GetResult(token); // Throws if the result was already taken.
-        if (!_isFree) { return result; }
-        (Command, _buffers, _cancellation, _result, _isFree, _isEnded) = (default, null, default, default, false, 0);
+        if (!_isReusable) { return result; }
+        (Command, _buffers, _cancellation, _result, _isReusable, _isEnded) =
+            (default, null, default, default, false, 0);
         Order = null;
         _source.Reset();
-        _guard.Proposals.Give(this);
+        _context.Proposals.Return(this);
         return result;
     }
 
@@ -196,7 +200,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
 // disposes of the view.
 internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSource<ReadResult>, IThreadPoolWorkItem
 {
-    private readonly LoopGuard _guard;
+    private readonly LoopContext _context;
     private ManualResetValueTaskSourceCore<ReadResult> _source;
     private CancellationTokenRegistration _cancellation;
     private ReadResult _result;
@@ -204,10 +208,10 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
     private long _submitted;
     private int _isEnded;
     private bool _isCancellable;
-    private bool _isFree;
+    private bool _isReusable;
 
     [SetsRequiredMembers]
-    public PendingRead(LoopGuard guard) => _guard = guard;
+    public PendingRead(LoopContext context) => _context = context;
 
     public IPendingRequest? Next { get; set; }
 
@@ -227,8 +231,8 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
 
     public override void Complete(RequestOutcome outcome, IReadView? view)
     {
-        _guard.Pending.Remove(this);
-        if (_guard.HasFailed && outcome == RequestOutcome.Done) { outcome = RequestOutcome.Unknown; }
+        _context.Pending.Remove(this);
+        if (_context.HasFailed && outcome == RequestOutcome.Done) { outcome = RequestOutcome.Unknown; }
         bool isLate = Interlocked.Exchange(ref _isEnded, 1) != 0;
         if (isLate || outcome != RequestOutcome.Done)
         {
@@ -237,8 +241,12 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
         }
 
         if (isLate) { return; }
-        _isFree = (!_isCancellable || _cancellation.Unregister()) && !_guard.HasFailed;
-        End(new ReadResult(outcome, view, Clock) { Times = _guard.Times.Of(Shard, LogIndex.Zero, outcome, _submitted, Taken), Served = Served });
+        _isReusable = (!_isCancellable || _cancellation.Unregister()) && !_context.HasFailed;
+        End(new ReadResult(outcome, view, Clock)
+        {
+            Times = _context.Times.Of(Shard, LogIndex.Zero, outcome, _submitted, Taken),
+            Served = Served,
+        });
     }
 
     public void Abandon(RequestOutcome outcome) => Complete(outcome, null);
@@ -260,7 +268,7 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
         _result = result;
         bool readsDisk = result.View is { ReadsDisk: true };
         if (_caller is not null && InlineReplies.TryKeep(this, mayRead: true, readsDisk)) { return; }
-        if (_caller is not null && readsDisk) { _guard.ReadGroups.Add(this); }
+        if (_caller is not null && readsDisk) { _context.ReadGroups.Add(this); }
         else { ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true); }
     }
 
@@ -272,10 +280,10 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
     ReadResult IValueTaskSource<ReadResult>.GetResult(short token)
     {
         ReadResult result = _source.GetResult(token);
-        if (!_isFree) { return result; }
-        (_cancellation, _result, _caller, _isFree, _isEnded) = (default, default, null, false, 0);
+        if (!_isReusable) { return result; }
+        (_cancellation, _result, _caller, _isReusable, _isEnded) = (default, default, null, false, 0);
         _source.Reset();
-        _guard.Reads.Give(this);
+        _context.Reads.Return(this);
         return result;
     }
 
@@ -287,7 +295,7 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
 }
 
 // A pool of reusable objects, such as completed requests to which nothing refers any more. Thread-safe.
-internal sealed class SpareRequests<T>
+internal sealed class BoundedPool<T>
     where T : class
 {
     private const int MaxSpare = 1024; // As many as a busy node has in flight. Each takes a few hundred bytes.
@@ -300,7 +308,7 @@ internal sealed class SpareRequests<T>
         lock (_gate) { return _spare.TryPop(out T? request) ? request : null; }
     }
 
-    public void Give(T request)
+    public void Return(T request)
     {
         lock (_gate)
         {
@@ -321,7 +329,7 @@ internal sealed class PendingHandOver : HandOverRequest
 }
 
 // The state of a loop that its requests need.
-internal sealed class LoopGuard
+internal sealed class LoopContext
 {
     private volatile bool _hasFailed;
     private Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? _elsewhere;
@@ -331,9 +339,9 @@ internal sealed class LoopGuard
 
     public TurnTimes Times { get; } = new();
 
-    public SpareRequests<PendingProposal> Proposals { get; } = new();
+    public BoundedPool<PendingProposal> Proposals { get; } = new();
 
-    public SpareRequests<PendingRead> Reads { get; } = new();
+    public BoundedPool<PendingRead> Reads { get; } = new();
 
     public ReadGroups ReadGroups { get; init; } = new(static group => ThreadPool.UnsafeQueueUserWorkItem(group, preferLocal: false));
 

@@ -9,7 +9,7 @@ internal sealed class ReadGroups(Action<IThreadPoolWorkItem> run)
 {
     private const int MaxReads = 8; // Groups of 4 and 16 were equally fast.
 
-    private readonly SpareRequests<Group> _spare = new();
+    private readonly BoundedPool<Group> _spare = new();
     private readonly Lock _gate = new();
     private Group? _open;
 
@@ -47,7 +47,7 @@ internal sealed class ReadGroups(Action<IThreadPoolWorkItem> run)
             // A request object may be reused as soon as it has been executed.
             foreach (PendingRead read in Reads) { ((IThreadPoolWorkItem)read).Execute(); }
             Reads.Clear();
-            groups._spare.Give(this);
+            groups._spare.Return(this);
         }
     }
 }

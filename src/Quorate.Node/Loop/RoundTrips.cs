@@ -8,7 +8,7 @@ internal sealed class RoundTrips
     private readonly Dictionary<NodeId, LatencyCounter> _peers = []; // Also serves as the lock.
 
     // Adds a sample, which is null without a connection, and returns the summary of all samples.
-    public LatencySummary Look(NodeId peer, TimeSpan? now)
+    public LatencySummary Sample(NodeId peer, TimeSpan? now)
     {
         lock (_peers)
         {

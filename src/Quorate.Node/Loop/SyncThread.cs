@@ -45,7 +45,7 @@ internal sealed class SyncThread
     private bool _isClaimed;
     private bool _isStopping;
     private bool _mustPrepare = true; // The next segment must be prepared even if no batch arrives.
-    private long _foundFull; // When a segment last failed for lack of space; 0 if the last attempt succeeded.
+    private long _diskFullAt; // When a segment last failed for lack of space; 0 if the last attempt succeeded.
     private Thread? _job;
     private long _syncs;
     private long _cpuTicks;
@@ -110,7 +110,7 @@ internal sealed class SyncThread
     }
 
     // Returns the work to the sync thread, because the door's thread that claimed it must wait for something else.
-    public void TakeBack()
+    public void ReleaseClaim()
     {
         lock (_gate)
         {
@@ -173,7 +173,7 @@ internal sealed class SyncThread
             if (began is { } since) { _cpuTicks += (Libc.ThreadTime() - since).Ticks * SyncsPerSample; }
             _persisted(_taken);
             _taken.Clear();
-            if (_foundFull == 0 || Stopwatch.GetElapsedTime(_foundFull) >= FullDiskPause) { Prepare(); }
+            if (_diskFullAt == 0 || Stopwatch.GetElapsedTime(_diskFullAt) >= FullDiskPause) { Prepare(); }
         }
         catch (Exception e)
         {
@@ -224,12 +224,12 @@ internal sealed class SyncThread
 
             if (_log.TryShrink()) { PrepareAgain(); }
             else { _log.PrepareNext(); }
-            _foundFull = 0;
+            _diskFullAt = 0;
         }
         catch (DiskException e) when (e.Fault == DiskFault.Full)
         {
             // The log is intact and still has room. SpaceMonitor normally refuses new writes long before this.
-            _foundFull = Stopwatch.GetTimestamp();
+            _diskFullAt = Stopwatch.GetTimestamp();
         }
         catch (Exception e)
         {

@@ -10,7 +10,7 @@ namespace Quorate.Node.Loop;
  */
 internal sealed class TurnTimes
 {
-    private readonly Dictionary<ShardId, EntryTimes> _groups = [];
+    private readonly Dictionary<ShardId, EntryTimes> _shards = [];
     private long _done;
 
     public long Turn { get; private set; }
@@ -25,43 +25,45 @@ internal sealed class TurnTimes
 
     public void Progressed(ShardId shard, LogIndex last, LogIndex durable, LogIndex commit)
     {
-        if (!_groups.TryGetValue(shard, out EntryTimes? group)) { _groups[shard] = group = new EntryTimes(); }
-        group.Note(Turn, last, durable, commit);
+        if (!_shards.TryGetValue(shard, out EntryTimes? times)) { _shards[shard] = times = new EntryTimes(); }
+        times.Note(Turn, last, durable, commit);
     }
 
     public void Applied(ShardId shard, LogIndex index)
     {
-        if (_groups.TryGetValue(shard, out EntryTimes? group)) { group.Applied(Done, index); }
+        if (_shards.TryGetValue(shard, out EntryTimes? times)) { times.Applied(Done, index); }
     }
 
     // Returns the timestamps of an entry. From the first call on, the shard remembers more of its entries.
-    public EntryMoments Look(ShardId shard, LogIndex entry)
+    public EntryMoments MomentsOf(ShardId shard, LogIndex entry)
     {
-        if (!_groups.TryGetValue(shard, out EntryTimes? group)) { return default; }
-        group.Remember();
-        EntryTimes.Stamps stamps = group.Of(entry);
+        if (!_shards.TryGetValue(shard, out EntryTimes? times)) { return default; }
+        times.Remember();
+        EntryTimes.Stamps stamps = times.Of(entry);
         return new(stamps.Logged, stamps.Synced, stamps.Agreed, stamps.Applied);
     }
 
     // The shard's replica has left this node.
-    public void Forget(ShardId shard) => _groups.Remove(shard);
+    public void Forget(ShardId shard) => _shards.Remove(shard);
 
     // Returns null if the request succeeded quickly and tracing is off.
-    public RequestTimes? Of(ShardId shard, LogIndex entry, RequestOutcome outcome, long asked, long taken) =>
-        Done - asked < RequestTimes.SlowStamps && outcome == RequestOutcome.Done && !TimesAll ? null : Make(shard, entry, outcome, asked, taken);
+    public RequestTimes? Of(ShardId shard, LogIndex entry, RequestOutcome outcome, long submitted, long taken) =>
+        Done - submitted < RequestTimes.SlowTicks && outcome == RequestOutcome.Done && !TimesAll
+            ? null
+            : Make(shard, entry, outcome, submitted, taken);
 
     private long Done => _done == 0 ? _done = Stopwatch.GetTimestamp() : _done;
 
-    private RequestTimes Make(ShardId shard, LogIndex entry, RequestOutcome outcome, long asked, long taken)
+    private RequestTimes Make(ShardId shard, LogIndex entry, RequestOutcome outcome, long submitted, long taken)
     {
-        long done = Math.Max(_done, asked);
-        taken = taken == 0 ? done : Math.Clamp(taken, asked, done);
-        if (outcome == RequestOutcome.NoLeader) { return new(entry, asked, taken, done, done, done, done); }
-        EntryTimes.Stamps stamps = _groups.GetValueOrDefault(shard)?.Of(entry) ?? default;
+        long done = Math.Max(_done, submitted);
+        taken = taken == 0 ? done : Math.Clamp(taken, submitted, done);
+        if (outcome == RequestOutcome.NoLeader) { return new(entry, submitted, taken, done, done, done, done); }
+        EntryTimes.Stamps stamps = _shards.GetValueOrDefault(shard)?.Of(entry) ?? default;
         long logged = Math.Clamp(stamps.Logged, taken, done);
         long agreed = stamps.Agreed == 0 ? done : Math.Clamp(stamps.Agreed, logged, done);
         // If a quorum committed the entry before the local fsync ended, the request did not wait for that fsync.
         long synced = stamps.Synced > 0 && stamps.Synced <= agreed ? Math.Max(stamps.Synced, logged) : logged;
-        return new(entry, asked, taken, logged, synced, agreed, done);
+        return new(entry, submitted, taken, logged, synced, agreed, done);
     }
 }

@@ -39,7 +39,7 @@ internal sealed class PeerConnection : IDisposable
 
     // The last period (half a heartbeat interval) in which NodeCore.LoopsFor passed a frame to the system loop as proof
     // that the peer is alive. Only the reader's thread uses it.
-    public long HeardAt { get; set; } = -1;
+    public long LastLivenessPeriod { get; set; } = -1;
 
     public long MillisecondsSilent => Environment.TickCount64 - Volatile.Read(ref _lastHeard);
 

@@ -11,7 +11,7 @@ internal static class PeerErrors
 
     public static string Describe(Exception failure) => failure switch
     {
-        PeerRefusedException refused => $"refused by the peer ({Word(refused.Reason)}): {refused.Message}",
+        PeerRefusedException refused => $"refused by the peer ({LabelOf(refused.Reason)}): {refused.Message}",
         PeerProtocolException => failure.Message,
         ObjectDisposedException => "timed out or closed",
         { InnerException: SocketException { SocketErrorCode: SocketError.TimedOut or SocketError.WouldBlock } } =>
@@ -20,7 +20,7 @@ internal static class PeerErrors
         _ => failure.Message,
     };
 
-    public static string Word(PeerRefusal reason) => reason switch
+    public static string LabelOf(PeerRefusal reason) => reason switch
     {
         PeerRefusal.Version => "version",
         PeerRefusal.WrongCluster => "wrong-cluster",

@@ -145,7 +145,7 @@ internal static class PeerHandshake
         Hello hello = ReadHello(ref bytes);
         if (!bytes.AtEnd) { throw new PeerProtocolException("the hello has a wrong length"); }
 
-        if (Objection(hello, self, isPeer, isForCalls) is var (reason, text))
+        if (FindRefusal(hello, self, isPeer, isForCalls) is var (reason, text))
         {
             Refuse(stream, withMagic: true, reason, text);
             throw new PeerRefusedException(reason, text);
@@ -208,7 +208,8 @@ internal static class PeerHandshake
     private static PeerPurpose PurposeOf(ReadOnlySpan<byte> frame) =>
         frame is [ForCalls, byte purpose, ..] ? (PeerPurpose)purpose : PeerPurpose.Link;
 
-    private static (PeerRefusal Reason, string Text)? Objection(Hello hello, PeerIdentity self, Func<NodeId, bool> isPeer, bool isForCalls)
+    private static (PeerRefusal Reason, string Text)? FindRefusal(
+        Hello hello, PeerIdentity self, Func<NodeId, bool> isPeer, bool isForCalls)
     {
         if (hello.Version != Version) { return (PeerRefusal.Version, $"peer protocol {hello.Version}; here it is {Version}"); }
         if (hello.Cluster != self.Cluster) { return (PeerRefusal.WrongCluster, $"{hello.Cluster}; this is {self.Cluster}"); }
@@ -234,10 +235,10 @@ internal static class PeerHandshake
     {
         Span<byte> magic = stackalloc byte[4];
         reader.ReadRaw(magic);
-        if (!magic.SequenceEqual(Magic)) { throw new PeerProtocolException(Guess(magic)); }
+        if (!magic.SequenceEqual(Magic)) { throw new PeerProtocolException(DescribeWrongMagic(magic)); }
     }
 
-    private static string Guess(ReadOnlySpan<byte> start)
+    private static string DescribeWrongMagic(ReadOnlySpan<byte> start)
     {
         if (start[0] == 0x16 && start[1] == 3)
         {

@@ -114,7 +114,7 @@ internal sealed partial class PeerNetwork : IDisposable
         long until = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
         StopAccepting();
         foreach (PeerLink link in _links.Values) { link.BeginClose(); }
-        foreach (PeerLink link in _links.Values) { link.Join(Left(until)); }
+        foreach (PeerLink link in _links.Values) { link.Join(TimeLeft(until)); }
         Abort(until);
     }
 
@@ -131,10 +131,11 @@ internal sealed partial class PeerNetwork : IDisposable
         foreach (PeerConnection connection in _unidentified.Keys.Concat(_dialing.Keys)) { connection.Close(); }
         Thread[] threads;
         lock (_gate) { threads = [.. _threads]; }
-        foreach (Thread thread in threads) { thread.Join(Left(until)); }
+        foreach (Thread thread in threads) { thread.Join(TimeLeft(until)); }
     }
 
-    private static TimeSpan Left(long until) => TimeSpan.FromMilliseconds(Math.Max(1, until - Environment.TickCount64));
+    private static TimeSpan TimeLeft(long until) =>
+        TimeSpan.FromMilliseconds(Math.Max(1, until - Environment.TickCount64));
 
     private void StopAccepting()
     {
@@ -250,7 +251,7 @@ internal sealed partial class PeerNetwork : IDisposable
             connection.Incarnation = peer.Incarnation;
             if (purpose == PeerPurpose.Link) { connection.Establish(_options.IdleTimeout); }
             if (!_links.TryGetValue(peer.Node, out link)) { throw new PeerRefusedException(PeerRefusal.UnknownNode, "removed"); }
-            if (PeerTls.Objection(connection.Stream, link.Address) is { } objection)
+            if (PeerTls.FindHostMismatch(connection.Stream, link.Address) is { } objection)
             {
                 PeerHandshake.Refuse(connection.Stream, withMagic: false, PeerRefusal.Certificate, objection);
                 throw new PeerRefusedException(PeerRefusal.Certificate, objection);
@@ -284,7 +285,7 @@ internal sealed partial class PeerNetwork : IDisposable
             {
                 string kind = e switch
                 {
-                    PeerRefusedException refused => PeerErrors.Word(refused.Reason),
+                    PeerRefusedException refused => PeerErrors.LabelOf(refused.Reason),
                     PeerTlsException tls => tls.Kind,
                     _ => "not-our-protocol",
                 };
@@ -304,12 +305,12 @@ internal sealed partial class PeerNetwork : IDisposable
     {
         TimeSpan pause = _options.MinReconnectDelay;
         PeerAddress known = link.Address;
-        PeerAddress turn = known;
+        PeerAddress current = known;
         do
         {
             long start = Environment.TickCount64;
-            if (link.Address != known) { known = turn = link.Address; }
-            if (!_receiver.IsStalled && !DialOnce(link, turn)) { turn = turn.Next ?? known; }
+            if (link.Address != known) { known = current = link.Address; }
+            if (!_receiver.IsStalled && !DialOnce(link, current)) { current = current.Next ?? known; }
             bool lasted = Environment.TickCount64 - start > 2 * _options.MaxReconnectDelay.TotalMilliseconds;
             pause = lasted
                 ? _options.MinReconnectDelay

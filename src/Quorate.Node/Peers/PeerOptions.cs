@@ -63,7 +63,7 @@ public sealed record PeerOptions
     /// Small frames may exceed it by a sixteenth, and a single frame of any size is accepted if nothing waits. Default:
     /// 1/32 of the memory, from 64 MiB to 256 MiB.
     /// </summary>
-    public int ReceiveQueueBytes { get; init; } = ServerMemory.ForFramesOfPeer;
+    public int ReceiveQueueBytes { get; init; } = ServerMemory.ForPeerFrames;
 
     /// <summary>
     /// The time limit for connecting and the handshake. Default: 2 s, for two round trips and a lost packet.

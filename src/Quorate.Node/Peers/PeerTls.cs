@@ -38,7 +38,7 @@ public static class PeerTls
 
     // Returns the reason why a dialer cannot be the member that it claims to be, or null. A dialer that was not asked
     // for a certificate is trusted, as on a plaintext link.
-    internal static string? Objection(Stream stream, PeerAddress member) =>
+    internal static string? FindHostMismatch(Stream stream, PeerAddress member) =>
         stream is SslStream { RemoteCertificate: X509Certificate2 certificate } && !member.All.Any(address => TlsMaterial.IsFor(certificate, address.Host))
             ? $"the certificate '{certificate.Subject}' is for {TlsMaterial.HostsOf(certificate)}, not for "
                 + $"{string.Join(" or ", member.All.Select(static a => a.Host))}, the address of {member.Node}"
@@ -47,7 +47,7 @@ public static class PeerTls
     // False for a caller whose certificate is for no member's host, such as a client's from the same authority.
     internal static bool MayBeMember(Stream stream, IEnumerable<PeerAddress> members) =>
         stream is not SslStream { RemoteCertificate: not null }
-        || members.Any(member => Objection(stream, member) is null);
+        || members.Any(member => FindHostMismatch(stream, member) is null);
 
     private static SslStream Dial(Socket socket, PeerAddress peer, CertificateReloader certificates)
     {

@@ -29,9 +29,9 @@ internal sealed class SendQueue(long maxLaneBytes)
 
     private readonly Lane _system = new();
     private readonly Lane _bulk = new();
-    // The socket has accepted the first _begunBytes of this lane's first frame, so that frame must go next.
-    private Lane? _begun;
-    private int _begunBytes;
+    // The socket has accepted the first _partlySentBytes of this lane's first frame, so that frame must go next.
+    private Lane? _partlySent;
+    private int _partlySentBytes;
     private long _systemRun;
 
     // Includes the slice that is being written.
@@ -50,17 +50,17 @@ internal sealed class SendQueue(long maxLaneBytes)
     // Computes the checksums of the only queued frame, for a sender that writes it itself and then calls NoteSent.
     public ReadOnlySpan<byte> SealOnlyFrame()
     {
-        _begun = _system.HasFrames ? _system : _bulk;
-        Invariant.Holds(Bytes == LinkFrame.BytesOf(_begun.Filling.Written), $"{Bytes} bytes wait, not one frame");
-        LinkFrame.Seal(_begun.Filling);
-        return _begun.Filling.Written;
+        _partlySent = _system.HasFrames ? _system : _bulk;
+        Invariant.Holds(Bytes == LinkFrame.BytesOf(_partlySent.Filling.Written), $"{Bytes} bytes wait, not one frame");
+        LinkFrame.Seal(_partlySent.Filling);
+        return _partlySent.Filling.Written;
     }
 
     // Returns true if the socket took the whole frame. Otherwise the next slice begins with the rest of it.
     public bool NoteSent(int bytes)
     {
-        _begunBytes = bytes;
-        if (bytes < _begun!.Filling.Length) { return false; }
+        _partlySentBytes = bytes;
+        if (bytes < _partlySent!.Filling.Length) { return false; }
         Drop();
         return true;
     }
@@ -69,10 +69,10 @@ internal sealed class SendQueue(long maxLaneBytes)
     public FrameSlice Take()
     {
         bool isBulkDue = _bulk.HasFrames && (!_system.HasFrames || _systemRun >= SystemRunBytes);
-        Lane lane = _begun ?? (isBulkDue ? _bulk : _system);
-        FrameSlice slice = lane.Take() with { Sent = _begunBytes };
+        Lane lane = _partlySent ?? (isBulkDue ? _bulk : _system);
+        FrameSlice slice = lane.Take() with { Sent = _partlySentBytes };
         Invariant.Holds(slice.Sent < slice.Length, $"{slice.Sent} bytes are sent of a slice of {slice.Length}");
-        (_begun, _begunBytes) = (null, 0);
+        (_partlySent, _partlySentBytes) = (null, 0);
         _systemRun = lane == _system && _bulk.HasFrames ? _systemRun + slice.Length : 0;
         return slice;
     }
@@ -89,7 +89,7 @@ internal sealed class SendQueue(long maxLaneBytes)
     {
         _system.Drop();
         _bulk.Drop();
-        (_begun, _begunBytes, _systemRun) = (null, 0, 0);
+        (_partlySent, _partlySentBytes, _systemRun) = (null, 0, 0);
     }
 
     // Senders append to one buffer while the writer works through the other.

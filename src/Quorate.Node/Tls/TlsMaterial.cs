@@ -153,13 +153,13 @@ internal sealed class TlsMaterial
         X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors, string? host,
         Action<TlsObjection> refused, Action<RemoteChain>? accepted)
     {
-        var shown = certificate as X509Certificate2;
-        if (Objection(shown, chain, errors, host, accepted) is not { } objection) { return true; }
+        var presented = certificate as X509Certificate2;
+        if (FindRejection(presented, chain, errors, host, accepted) is not { } objection) { return true; }
         refused(objection);
         return false;
     }
 
-    private TlsObjection? Objection(
+    private TlsObjection? FindRejection(
         X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string? host,
         Action<RemoteChain>? accepted)
     {

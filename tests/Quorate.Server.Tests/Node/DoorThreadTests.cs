@@ -193,7 +193,7 @@ public sealed class DoorThreadTests
     {
         const int Reads = 3;
         var groups = new List<IThreadPoolWorkItem>(); // Of the pool that is too busy to begin at once.
-        var guard = new LoopGuard { ReadGroups = new(groups.Add) };
+        var guard = new LoopContext { ReadGroups = new(groups.Add) };
         var events = new ConcurrentQueue<string>();
         using var done = new CountdownEvent(Reads);
         var pending = new List<PendingRead>();

@@ -20,7 +20,7 @@ public sealed class IdleScheduleTests
     public void A_load_is_followed_by_one_collection()
     {
         Load();
-        Assert.Equal([IdleStep.Rest, IdleStep.Collect], Quiet(60));
+        Assert.Equal([IdleStep.FreeBuffers, IdleStep.Collect], Quiet(60));
     }
 
     [Theory]
@@ -35,7 +35,7 @@ public sealed class IdleScheduleTests
             Assert.Equal(IdleStep.None, Second(milliseconds: 50));
         }
 
-        Assert.Equal([IdleStep.Rest, IdleStep.Collect], Quiet(60));
+        Assert.Equal([IdleStep.FreeBuffers, IdleStep.Collect], Quiet(60));
     }
 
     // Goal: the last memtable of a load is flushed after that collection, and the process does not grow by it.
@@ -48,7 +48,7 @@ public sealed class IdleScheduleTests
         Quiet(10);
         _unflushed = 0;
         Assert.Equal(IdleStep.None, Second(flushMilliseconds));
-        Assert.Equal([IdleStep.Rest, IdleStep.Collect], Quiet(60));
+        Assert.Equal([IdleStep.FreeBuffers, IdleStep.Collect], Quiet(60));
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public sealed class IdleScheduleTests
             Assert.Equal(IdleStep.None, Second(milliseconds: 50));
         }
 
-        Assert.Equal([IdleStep.Rest, IdleStep.Collect], Quiet(60));
+        Assert.Equal([IdleStep.FreeBuffers, IdleStep.Collect], Quiet(60));
     }
 
     [Fact]

@@ -153,7 +153,7 @@ public sealed class InboxTests
         Assert.True(helps);
         inbox.TakeToHelp();
         for (int i = 0; i < came; i++) { inbox.Post(Other); }
-        Assert.Equal(expected, inbox.HasLittle);
+        Assert.Equal(expected, inbox.HasFewItems);
         inbox.EndHelp(hasMore: true);
         Assert.True(loop.Join(TimeSpan.FromSeconds(30)));
     }

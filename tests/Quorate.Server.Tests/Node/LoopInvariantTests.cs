@@ -19,7 +19,7 @@ public sealed class LoopInvariantTests
     [Fact]
     public void A_loop_cannot_take_a_request_twice()
     {
-        var guard = new LoopGuard();
+        var guard = new LoopContext();
         PendingRead[] reads = [new(guard), new(guard)];
         Array.ForEach(reads, guard.Pending.Add);
 

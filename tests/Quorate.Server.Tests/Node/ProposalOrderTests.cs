@@ -18,7 +18,7 @@ public sealed class ProposalOrderTests
     {
         var answer = new TaskCompletionSource<ProposeResult>();
         var routed = new System.Collections.Concurrent.ConcurrentQueue<ulong>();
-        var guard = new LoopGuard
+        var guard = new LoopContext
         {
             Elsewhere = (command, _) =>
             {
