@@ -2,12 +2,15 @@ using Quorate.Core;
 
 namespace Quorate.Storage;
 
-/// <summary>Determines what a file holds on disk, for recovery on a disk too full to rewrite the file.</summary>
+/// <summary>
+/// Lets recovery read what is really on disk, when the disk is too full to write a fresh copy of a file.
+/// </summary>
 internal static class DiskContent
 {
     /// <summary>
-    /// Syncs a file and drops it from the page cache, so that whatever is read next is durable. A sync alone proves
-    /// nothing: after a failed fsync, Linux still returns bytes that it will never write.
+    /// Syncs a file and drops it from the page cache, so that the next read comes from disk. The eviction is only
+    /// advice to the operating system. A sync alone proves nothing: after a failed fsync, Linux still returns bytes
+    /// that it will never write.
     /// </summary>
     public static void Reveal(IFileSystem files, string path)
     {

@@ -3,9 +3,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// An immutable, reference-counted file of an engine. Once no current set of tables contains it, the last release
-/// queues it for deletion. It stays open unless the engine is idle (<see cref="StorageEngine.Rest"/>), in which case
-/// the next reader reopens it.
+/// An immutable, reference-counted file of an engine. It is a table or a value file. Once the current
+/// <see cref="TableSet"/> no longer uses it, the last release queues it for deletion. It stays open unless the engine
+/// is idle (<see cref="StorageEngine.Rest"/>), in which case the next reader reopens it.
 /// </summary>
 internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
 {
@@ -36,7 +36,7 @@ internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
     // Called for a deleted file, whose blocks would otherwise stay until the cache is full.
     public abstract void DropCachedBlocks();
 
-    // The owner's thread calls this when the file leaves the current set of tables.
+    // The engine calls this when the file leaves the current set of tables.
     public void MarkUnused(Action<EngineFile> whenUnused) => _whenUnused = whenUnused;
 
     // Closes the handle until the next read. No read may be in progress or able to begin. Returns true if it was open.
@@ -48,12 +48,14 @@ internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
         return true;
     }
 
-    // A deleted file stays readable while it is open, but the next start would not find it.
+    // A deleted file stays readable while it is open, but a restart would not find it. This method throws if the path
+    // no longer exists.
     public void CheckName()
     {
         if (!files.Exists(Path)) { throw new CorruptFileException(Path, 0, "the file is missing"); }
     }
 
+    // Reopens the file if Rest has closed it.
     public void Wake() => _ = File;
 
     // Idempotent, because a failed CleanJob is repeated.

@@ -37,7 +37,7 @@ internal static class EngineFiles
         }
     }
 
-    // Reads a part of a file, and reports a bad sector as damage.
+    // Reads a part of a file, and reports a bad sector as a CorruptFileException.
     public static int Read(IFile file, long offset, Span<byte> bytes, string what)
     {
         try
@@ -50,7 +50,8 @@ internal static class EngineFiles
         }
     }
 
-    // True if a second read fails too. That is damage, which other members can repair. A single failure stops the node.
+    // Retries a failed read, and returns true if it fails again. Callers treat that as corruption, which is repaired
+    // from another replica. If the retry succeeds, they pass on the original I/O error, which stops the node.
     public static bool IsLost(IFile file, long offset, int bytes)
     {
         try

@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Background work of an engine, on immutable input. Any thread may call <see cref="Run"/>. The owner then passes the
-/// job to <see cref="StorageEngine.Complete"/> on its own thread.
+/// Background work of an engine, on immutable input. Any thread may call <see cref="Run"/>. The thread that owns the
+/// engine then passes the job to <see cref="StorageEngine.Complete"/>.
 /// </summary>
 public abstract class EngineJob
 {
@@ -12,7 +12,8 @@ public abstract class EngineJob
     public abstract string Name { get; }
 
     /// <summary>
-    /// True for a compaction, purge or survey, which the host may throttle or delay while the engine keeps up.
+    /// True for a compaction, and for the garbage collection jobs that sample tables or rewrite a single table. The
+    /// node may throttle or delay these jobs unless the engine falls behind.
     /// </summary>
     public virtual bool IsMerge => false;
 

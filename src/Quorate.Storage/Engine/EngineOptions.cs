@@ -33,29 +33,36 @@ public sealed record EngineOptions
     public long Level1Bytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// The first level whose files are compressed; 7 for none. Default: 2, because the files of higher levels are soon
-    /// rewritten.
+    /// The first level whose tables are compressed. Default: 2, because the tables of levels 0 and 1 are soon
+    /// rewritten. Large values (<see cref="LargeValueBytes"/>) are compressed at every level. 7 disables both kinds of
+    /// compression.
     /// </summary>
     public int CompressFromLevel { get; init; } = 2;
 
     /// <summary>
-    /// The compaction debt at which writes should be refused. Default: 4 GiB, about a minute of disk work.
+    /// The compaction debt (RocksDB's pending compaction bytes) at which writes should be refused. Default: 4 GiB,
+    /// about a minute of disk work.
     /// </summary>
     public long MaxDebtBytes { get; init; } = 4L * 1024 * 1024 * 1024;
 
     /// <summary>
-    /// The size from which the value of a bulk key goes to a value file. Default: 256, because a pointer saves little
-    /// for smaller values.
+    /// The minimum size at which a value is stored in a value file (a blob file) instead of a table, if
+    /// <see cref="IStateMachine.IsBulk"/> is true for its key. Default: 256, because a pointer saves little for smaller
+    /// values.
     /// </summary>
     public int BulkBytes { get; init; } = 256;
 
     /// <summary>
-    /// The size from which a value goes to a value file, if its machine names a head for it. Default: 512, because
+    /// The minimum size at which a value is stored in a value file, if <see cref="IStateMachine.HeadLength"/> is not
+    /// null for it. The table then keeps a pointer and the value's first bytes, called its head. Default: 512, because
     /// smaller values would slow down scans more than they speed up compactions.
     /// </summary>
     public int LargeValueBytes { get; init; } = 512;
 
-    /// <summary>True if value files have hashes, so that backups need not read the values. Default: true.</summary>
+    /// <summary>
+    /// True if new value files store a hash of each value (once the feature level allows it), so that backups need not
+    /// read the values. Default: true.
+    /// </summary>
     public bool HashesValues { get; init; } = true;
 
     /// <summary>Bits of Bloom filter per key. Default: 10: about 1 % false positives.</summary>
@@ -72,16 +79,19 @@ public sealed record EngineOptions
     /// <summary>Counts the rows that are read. Default: null, nothing counts them.</summary>
     internal ReadCounter? Counter { get; init; }
 
-    /// <summary>Less garbage than this is not worth a flush or a purge: 128 KiB by default.</summary>
+    /// <summary>The minimum garbage that justifies a flush or the rewrite of a table. Default: 128 KiB.</summary>
     internal long MinGarbageBytes => Math.Max(256, FileBytes / 128);
 
     /// <summary>
-    /// Records that make a file worth skipping in a compaction of level 0. Default: 16,384; our own choice. Fewer
-    /// mean less to rewrite at each end of a queue, but more files and fsyncs.
+    /// The minimum number of records for leaving a file out of a compaction of level 0 that would not change it.
+    /// Default: 16,384. A lower number rewrites less around the changed keys, but needs more files and fsyncs.
     /// </summary>
     internal int SkipRecords { get; init; } = 16 * 1024;
 
-    /// <summary>Value files that a compaction's inputs may point into before it gathers scattered values.</summary>
+    /// <summary>
+    /// If a compaction's inputs point into more value files than this, it rewrites the values of the least used ones
+    /// into fewer files.
+    /// </summary>
     internal int MaxScatteredFiles { get; init; } = 1024;
 
     /// <summary>True if the table has at least <see cref="SkipRecords"/> records.</summary>
@@ -107,25 +117,30 @@ public sealed record EngineOptions
 
 /// <summary>The state machine's description of its keys.</summary>
 /// <param name="FilterPrefixLength">
-/// See <see cref="IStateMachine.FilterPrefixLength"/>. The owner, readers and jobs all call it, so it must depend on
-/// the key alone. The result is clamped to the length of the key.
+/// See <see cref="IStateMachine.FilterPrefixLength"/>. Any thread may call it, so it must depend on the key alone. The
+/// result is clamped to the length of the key.
 /// </param>
 /// <param name="CreateFilter">
-/// See <see cref="IStateMachine.CreateCompactionFilter"/>. The owner's thread calls it with the flushed state when a
-/// compaction starts: rows dropped because of later entries would be missing when those entries are replayed after a
-/// crash. Surveys and purges call it in their jobs, so it must depend on the store alone.
+/// See <see cref="IStateMachine.CreateCompactionFilter"/>. The engine calls it with the flushed state when a compaction
+/// starts: rows dropped because of later entries would be missing when those entries are replayed after a crash.
+/// Garbage collection jobs call it on other threads, so it must depend only on the store that it is given.
 /// </param>
 /// <param name="SortsNewestFirst">See <see cref="IStateMachine.SortsNewestFirst"/>.</param>
 /// <param name="WrittenAt">
 /// See <see cref="IStateMachine.WrittenAt"/>; null if keys do not record when they were written. Any thread may call
 /// it.
 /// </param>
-/// <param name="IsBulk">See <see cref="IStateMachine.IsBulk"/>; null if there are no bulk keys. Jobs call it.</param>
+/// <param name="IsBulk">
+/// See <see cref="IStateMachine.IsBulk"/>; null if it is false for all keys. Background jobs call it.
+/// </param>
 public sealed record EngineKeys(
     FilterPrefixLength FilterPrefixLength, Func<IStoreReader, ICompactionFilter?> CreateFilter, bool SortsNewestFirst = false, KeyTime? WrittenAt = null,
     KeyTest? IsBulk = null)
 {
-    /// <summary>True if the engine uses the reserve of the <see cref="BlockCache"/>. Default: false.</summary>
+    /// <summary>
+    /// True if the <see cref="BlockCache"/> protects this engine's blocks from eviction, within an eighth of its size.
+    /// Default: false.
+    /// </summary>
     public bool HasCacheReserve { get; init; }
 
     /// <summary>See <see cref="IStateMachine.HeadLength"/>. Default: null, so no value has a head.</summary>

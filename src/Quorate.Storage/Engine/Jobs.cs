@@ -9,21 +9,22 @@ internal sealed record EngineContext(IFileSystem Files, string Directory, Engine
     public TableFile OpenTable(TableInfo info, ValueFiles values) =>
         TableFile.Open(Files, Directory, info, Cache, values, Keys.HasCacheReserve);
 
-    // False while a member may run a release that cannot read tables with heads.
+    // True if large values may go to value files. Their tables keep a pointer and the value's first bytes (its head).
+    // It is false while a cluster member may run a release that cannot read such tables.
     public bool SeparatesLargeValues { get; init; }
 
     public RangeNotes Notes { get; } = new();
 
     public PublishHistory Publishes { get; } = new();
 
-    // Hashes need the same feature level as heads.
+    // True if value files store a hash of each value. That format needs the same feature level.
     public bool HashesValues => SeparatesLargeValues && Options.HashesValues;
 
-    // The length of the head, if the value goes to a value file as a large one.
+    // Returns the length of the head to keep in the table, or null if the value is not separated as a large value.
     public int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         SeparatesLargeValues && value.Length >= Options.LargeValueBytes ? Keys.HeadLength?.Invoke(key, value) : null;
 
-    // True if the value goes to a value file as a bulk value.
+    // True if the value goes to a value file as a bulk value, which has no head and is neither compressed nor cached.
     public bool IsBulk(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => value.Length >= Options.BulkBytes && Keys.IsBulk?.Invoke(key) == true;
 }
 
@@ -95,7 +96,7 @@ internal sealed class FlushJob : EngineJob
 /// <summary>Merges the inputs of a compaction into new files of its target level.</summary>
 internal sealed class CompactJob : EngineJob
 {
-    private const int MinSizeDivisor = 16; // A file ends at a gap only if it has a 16th of the target size.
+    private const int MinSizeDivisor = 16; // An output ends at a gap (see IsAfterGap) once it has 1/16 of FileBytes.
     private const int MaxSpanned = 4; // A gap spans more than this many files of the level below.
 
     private readonly EngineContext _context;
@@ -222,7 +223,8 @@ internal sealed class ManifestJob : EngineJob
 
     public TableSet Before => _before;
 
-    // False if the tables hold spilled writes that no publish completes. The change is then made in memory only.
+    // False if the tables contain only a part of a command's writes (see StorageEngine.Suspend), which recovery must
+    // not see. The change is then made in memory only.
     public bool IsDurable { get; init; } = true;
 
     // Valid after Run.

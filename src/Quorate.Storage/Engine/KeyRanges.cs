@@ -102,6 +102,7 @@ internal sealed class KeyRanges
         return new(within);
     }
 
+    // Returns the ranges that satisfy the predicate.
     public KeyRanges Where(Func<KeyRange, bool> isKept) => IsEmpty ? this : Join(_ranges.Where(isKept));
 
     public void Write(ByteWriter writer)

@@ -1,8 +1,8 @@
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// A write-through cache that maps keys to their newest nodes in a memtable. It has one slot for each hash value. One
-/// thread writes, and any thread reads without a lock.
+/// A write-through cache that maps keys to their newest nodes in a memtable. It is direct-mapped: a key's hash selects
+/// a single slot. One thread writes, and any thread reads without a lock.
 /// </summary>
 /// <remarks>
 /// Every write replaces the node in its key's slot, so a slot never holds an outdated version. Nothing has to be

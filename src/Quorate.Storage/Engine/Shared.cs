@@ -1,5 +1,5 @@
-// The engine's readers run on any thread. This file holds all uses of System.Threading that they need. None of them
-// makes a decision, so the engine is deterministic when one thread drives it.
+// The engine's readers run on any thread. This file holds all uses of System.Threading that they need. They only
+// protect shared data and start no threads, so the engine is deterministic when one thread drives it.
 #pragma warning disable RS0030 // Reference counts, one short lock and the publication of memtable nodes to readers.
 namespace Quorate.Storage.Engine;
 

@@ -4,6 +4,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 // Flushes, compactions and cleanup: this part hands out jobs, and installs their results through manifest edits.
+// Garbage collection (GC) has two more jobs: a survey samples the tables for garbage, and a purge rewrites one table
+// without it. A spill is a flush in the middle of a long command, whose writes are not published yet (see Suspend).
 public sealed partial class StorageEngine
 {
     private readonly ManifestWriter _manifest;
@@ -14,10 +16,12 @@ public sealed partial class StorageEngine
     private readonly List<EngineFile> _unused = [];    // Obsolete files without references. Guarded by _gate.
     private readonly List<ulong> _leftOver = [];       // The numbers of files that failed jobs may have created.
     private readonly Reclaimer _reclaimer;
-    private readonly List<MemTable> _spilled = [];     // The waiting memtables that end between two publishes.
+
+    // Waiting memtables that were sealed in the middle of a command, with unpublished writes.
+    private readonly List<MemTable> _spilled = [];
     private TableSet _tables;
-    private TableSet? _durable; // The manifest's tables, while spilled writes keep it behind _tables.
-    private TableSet? _settled; // The last set of tables that needed no compaction by size.
+    private TableSet? _durable; // The tables that the manifest lists, while a spill keeps it from being updated.
+    private TableSet? _settled; // The last set of tables that needed no size-triggered compaction.
     private ulong _nextFile;    // Exceeds the number of every file and reservation. It never decreases.
 
     // The file numbers from _level0Next up to _level0End are reserved just below that of the running flush. Outputs in
@@ -29,12 +33,12 @@ public sealed partial class StorageEngine
     private LogIndex? _reclaimAfter; // A requested full compaction starts once Flushed reaches this index.
     private int _reclaimLevel = TableSet.LevelCount; // The level that it is compacting; LevelCount if none is running.
     private ulong _reclaimBefore; // That level's files with lower numbers remain to be compacted.
-    private ulong _reclaimStart;  // The same limit for the lowest level in use.
+    private ulong _reclaimStart;  // The same limit for the lowest level in use: _nextFile when it started.
     private long _heldBytes; // The size of the retired files that are not deleted yet. Never negative.
-    private long _writtenBytes; // Since the last LookForGarbage, once ActiveBytes is added.
+    private long _writtenBytes; // This plus ActiveBytes is the amount written since the last LookForGarbage.
     private bool _isFlushing;    // Set from the start of the job until its edit is installed, like _isCompacting.
     private bool _isCompacting;  // At most one change that removes tables is in progress.
-    private bool _wasPurgeLast;
+    private bool _wasPurgeLast; // The last rewrite that was started was a purge, not a compaction.
     private bool _isEditing;     // A ManifestJob is running. Only its completion changes _tables.
     private bool _hasEditFailed;
     private bool _isCleaning;
@@ -58,9 +62,10 @@ public sealed partial class StorageEngine
 
     /// <summary>
     /// Requests a flush of everything published, followed by an incremental full compaction that drops all garbage.
-    /// Compactions by size take priority, and only a few files need free space at a time. Another request restarts it.
+    /// Size-triggered compactions take priority, and only a few files need free space at a time. Another request
+    /// restarts it.
     /// </summary>
-    /// <param name="erasure">The dead values that must leave the disk too.</param>
+    /// <param name="erasure">Which unreferenced values must also be erased from the value files.</param>
     public void RequestReclaim(ValueErasure erasure = ValueErasure.None)
     {
         if (erasure != ValueErasure.None) { _reclaimer.RequestErasure(erasure); }
@@ -103,10 +108,12 @@ public sealed partial class StorageEngine
     /// <summary>Records in files and in memory, deletions included.</summary>
     public long Records => _tables.Records + _active.Count + _waiting.Sum(static entry => (long)entry.Table.Count);
 
-    // A pass cannot advance during a spill, and the command that spills may wait for a compaction.
+    // True if GC has priority over compactions. It has none during a spill: GC pauses while unpublished writes are
+    // flushed, and the command may be waiting for a compaction.
     private bool PurgesGoFirst => !IsSpilling && _reclaimer.IsUnderWay && _reclaimer.GoesFirst(Pressure);
 
-    // Under a load that always has a compaction due, the two take turns, so that the garbage stays bounded.
+    // True if value-file GC runs before the next compaction. Under a load that always has a compaction due, the two
+    // alternate, so that the garbage stays bounded.
     private bool CollectionGoesFirst =>
         !IsSpilling && (!_wasPurgeLast || _tables.Level0Runs < _context.Options.Level0Files);
 
@@ -158,9 +165,9 @@ public sealed partial class StorageEngine
     }
 
     /// <summary>
-    /// Keeps later jobs from copying values out of a file in which a job has met damage. They then need not read it.
+    /// Excludes a corrupt value file from garbage collection, so that later jobs do not fail on it again.
     /// </summary>
-    /// <returns>False if that does not help, because the file is a table or was avoided already.</returns>
+    /// <returns>False if that does not help, because the file is a table or was already excluded.</returns>
     public bool TryAvoid(CorruptFileException damage) =>
         _tables.Values.Files.FirstOrDefault(file => file.Path == damage.FilePath) is { } damaged
         && _reclaimer.Avoid(damaged.Number);
@@ -270,8 +277,8 @@ public sealed partial class StorageEngine
     }
 
     // The bottom level determines the sizes of the others, but it can be empty: an older build filled the levels from
-    // the top, and a compaction may drop all its records. This moves all levels below 0 down, without rewriting them,
-    // until the bottom has files.
+    // the top, and a compaction may drop all its records. This moves all levels except level 0 down, without rewriting
+    // them, until the bottom has files.
     private bool MoveLevelsDown()
     {
         int by = 0;
@@ -283,7 +290,7 @@ public sealed partial class StorageEngine
         return true;
     }
 
-    // Newer deleted ranges cover these files entirely, so they can be removed without being read.
+    // Newer range tombstones cover these files entirely, so they can be removed without being read.
     private bool DropHidden()
     {
         if (_tables.Hidden.IsEmpty) { return false; }
@@ -292,7 +299,8 @@ public sealed partial class StorageEngine
         return true;
     }
 
-    // Compacts level by level, because all garbage can be dropped only where all versions of a key meet.
+    // Returns the next step of a full compaction. It goes level by level, because all garbage can be dropped only where
+    // all versions of a key meet.
     private Compaction? NextReclaim()
     {
         for (; _reclaimLevel < TableSet.LevelCount; _reclaimLevel++, _reclaimBefore = _nextFile)
@@ -321,7 +329,8 @@ public sealed partial class StorageEngine
         if (_isCompacting || (!_reclaimer.IsUnderWay && _tables.Values.DeadBytes == 0)) { return null; }
         using (Exclusive.Enter(_gate))
         {
-            // The purge may need the space of these files. A collection that waited for it would lose its turn.
+            // Delete obsolete files first, because the purge may need their space. Value-file GC waits for that only if
+            // space is low; otherwise compactions would starve it.
             bool mayWait = !onlyValues || _reclaimer.LacksSpace;
             if (mayWait && (_isCleaning || _unused.Count + _leftOver.Count > 0)) { return null; }
         }
@@ -347,7 +356,8 @@ public sealed partial class StorageEngine
         if (_isEditing || _pending.Count == 0) { return null; }
         _isEditing = true;
 
-        // A failed edit may be on the disk already, so it must become durable before edits stay in memory.
+        // A failed edit may be on disk already. During a spill it is therefore retried alone: combined with a spilled
+        // flush, it would be applied in memory only.
         List<TableChange> taken = _pending[..(_hasEditFailed && _spilled.Count > 0 ? 1 : _pending.Count)];
         var change = new TableChange(
             [.. taken.SelectMany(change => change.Removed)], [.. taken.SelectMany(change => change.Added)],
@@ -476,7 +486,7 @@ public sealed partial class StorageEngine
         flushed?.Release();
     }
 
-    // The files that the manifest names must stay until it names others.
+    // Pins the tables that the manifest lists while edits are applied in memory only, because recovery needs them.
     private void KeepDurable(bool isManifestCurrent)
     {
         if (isManifestCurrent)

@@ -32,8 +32,9 @@ public sealed partial class StorageEngine
             TableSet tables = OpenTables(context, state, opened, values);
             tables.FindHiddenParts(options);
 
-            // Without a seal, the last edit may exist only in the page cache: after a failed fsync Linux still returns
-            // its bytes, and no later fsync writes them (Rebello et al., ATC 2020).
+            // Without a seal (the marker written after its fsync), the last edit may exist only in the page cache:
+            // after a failed fsync Linux still returns its bytes, and no later fsync writes them (Rebello et al., ATC
+            // 2020).
             if (content is { IsSealed: true }) { manifest.Continue(content); }
             else
             {
@@ -60,8 +61,8 @@ public sealed partial class StorageEngine
 
     /// <summary>
     /// Returns the position at which the engine would open, and changes nothing. <see cref="Open"/> deletes the files
-    /// that the manifest does not list, and a manifest that lost its tail lists too few. An owner that knows the
-    /// minimum position must therefore check it first.
+    /// that the manifest does not list, and a manifest that lost its tail lists too few. A caller that knows how far
+    /// the engine must have flushed should therefore check this first.
     /// </summary>
     /// <exception cref="CorruptFileException">The manifest is damaged or missing.</exception>
     /// <exception cref="DiskException">An I/O operation failed.</exception>
@@ -97,7 +98,8 @@ public sealed partial class StorageEngine
         ManifestWriter.WriteFirst(files, directory, content.Generation, content.State.ToEdit());
     }
 
-    // A later generation is the replacement, which lacks only its seal.
+    // After a rewrite of the manifest failed on a full disk, returns true if the manifest on disk has the state that
+    // was read. That also holds for a later generation: the rewrite then failed only in writing the seal.
     private static bool IsOnDisk(IFileSystem files, string directory, ManifestContent read)
     {
         string path = EngineFiles.PathOf(directory, EngineFiles.Manifest);

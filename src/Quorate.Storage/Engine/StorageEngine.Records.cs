@@ -1,19 +1,19 @@
 namespace Quorate.Storage.Engine;
 
-// Sizes the record cache, whose memory comes out of the block cache's budget.
+// Sizes the record cache (the row cache), whose memory comes out of the block cache's budget.
 public sealed partial class StorageEngine
 {
     private const int MinLookups = 1000; // Lookups between two decisions about the size.
     private const int LookupsPerMiss = 64; // The cache grows above one avoidable miss in this many lookups.
     private const int MaxIdle = 1000;   // Calls of Adapt without a decision, after which the cache is freed.
 
-    private RecordCache? _records; // Changed under the gate.
+    private RecordCache? _records; // Written under _gate.
     private (int Lookups, int Avoidable, int Added) _counts; // Since the last decision.
     private int _idle; // Calls of Adapt since the last decision.
 
     /// <summary>
-    /// Grows the record cache if it is too small, and frees it if it is unused. The owner calls it several times a
-    /// second.
+    /// Grows the record cache if it is too small, and frees it if it is unused. The thread that owns the engine calls
+    /// it several times a second.
     /// </summary>
     /// <param name="minBytes">
     /// The size of a cache to create regardless of demand, so that short simulated runs use one too.
@@ -35,7 +35,7 @@ public sealed partial class StorageEngine
         (_counts, _idle) = (default, 0);
         if (!isTooSmall) { return; }
 
-        // A new cache starts empty, so a size that would still be too small is skipped.
+        // A new cache starts empty, so if most lookups miss, it grows fourfold instead of doubling twice.
         if (_records is null) { KeepRecords(RecordCache.MinBytes); }
         else if (!missesMost || !KeepRecords(_records.Bytes * 4)) { KeepRecords(_records.Bytes * 2); }
     }

@@ -5,12 +5,15 @@ namespace Quorate.Storage.Engine;
 // Releases the resources of an idle engine, because a node may have thousands of them.
 public sealed partial class StorageEngine
 {
-    /// <summary>True from when <see cref="Rest"/> has closed all files until a view is opened or a job ends.</summary>
+    /// <summary>
+    /// True after <see cref="Rest"/> has closed all files, until a view is opened, a job ends or a
+    /// <see cref="SurveyJob"/> starts.
+    /// </summary>
     public bool IsResting { get; private set; }
 
     /// <summary>
     /// Frees caches and buffers. It also closes the files and drops their filters and index roots, unless a view or a
-    /// job needs them. Everything is restored on demand, so the owner may call it at any time.
+    /// job needs them. Everything is restored on demand, so the thread that owns the engine may call it at any time.
     /// </summary>
     /// <returns>True if there were files to close.</returns>
     public bool Rest()
@@ -32,10 +35,11 @@ public sealed partial class StorageEngine
         return !hasWork && CloseFiles();
     }
 
-    // Reopens the files for the remaining readers, because the owner may delete them after Dispose.
+    // Dispose calls this to reopen the files for the remaining views. The directory may be deleted afterwards, and only
+    // open files stay readable.
     private void KeepReadable()
     {
-        // As in CloseFiles: an older view may read files that the newest state has too.
+        // No reader is left if nothing else holds the state, the set or any of its tables. See CloseFiles.
         if (_state.IsHeldBy(1) && _tables.IsHeldBy(2) && _tables.HoldsAlone) { return; }
         try
         {
@@ -52,9 +56,9 @@ public sealed partial class StorageEngine
         bool wereOpen;
         using (Exclusive.Enter(_gate))
         {
-            // A reader must acquire the state under this lock. If only the engine holds the state, and only those two
-            // hold the tables, no view reads this set. An older view may still hold an older set, however, which shares
-            // tables with this one or has obsolete tables that share its value files.
+            // A reader must acquire the state under this lock. If only the engine holds the state, and only the engine
+            // and that state hold the set of tables, no view reads this set. An older view may still hold an older set,
+            // however, which shares tables with this one or has obsolete tables that share its value files.
             if (!_state.IsHeldBy(1) || !_tables.IsHeldBy(2) || _heldBytes > 0 || !_tables.HoldsAlone) { return false; }
             wereOpen = _tables.Rest();
             IsResting = true;

@@ -3,9 +3,9 @@ namespace Quorate.Storage.Engine;
 // The scrub verifies all files a little at a time, to find corruption while other replicas are still intact.
 public sealed partial class StorageEngine
 {
-    private readonly byte[] _scrubStart = []; // Before every key. It also verifies the file's metadata blocks.
+    private readonly byte[] _scrubStart = []; // The start of a file. A step from here also verifies the metadata.
     private ulong _scrubFile; // The EngineFile.Order of the current file. Earlier files are done.
-    private ulong _scrubEnd;  // Files from this order on were created during the pass, and wait for the next.
+    private ulong _scrubEnd;  // Files with this Order or higher were created during the pass, and wait for the next.
     private byte[]? _scrubFrom; // The position in the current file, or null outside a pass.
     private bool _isScrubbing;
 
@@ -20,7 +20,7 @@ public sealed partial class StorageEngine
         _scrubFrom = _scrubStart;
     }
 
-    /// <summary>Returns the next step of the pass, as an ordinary job. The owner sets the pace.</summary>
+    /// <summary>Returns the next step of the pass, as an ordinary job. The caller sets the pace.</summary>
     /// <param name="bytes">The bytes to verify. A step may exceed this by one block and the file's metadata.</param>
     /// <returns>Null if the previous step is still running, or the pass has ended.</returns>
     public EngineJob? NextScrub(long bytes)
@@ -48,7 +48,7 @@ public sealed partial class StorageEngine
         ScrubbedBytes += job.Bytes;
         if (_scrubFile != job.File.Order || _scrubFrom is null) { return; } // Another pass has begun.
 
-        // The owner has seen the error of a failed step, so the pass continues with the next file.
+        // The caller has seen the error of a failed step, so the pass continues with the next file.
         if (failed || job.Next is null) { (_scrubFile, _scrubFrom) = (_scrubFile + 1, _scrubStart); }
         else { _scrubFrom = job.Next; }
     }

@@ -7,9 +7,10 @@ namespace Quorate.Storage.Engine;
 /// <see cref="Flushed"/>, and the owner applies the later entries again.
 /// </summary>
 /// <remarks>
-/// One owner thread calls every member except <see cref="OpenReadView"/>, which any thread may call. Any thread may use
-/// and dispose a view or its cursors, one thread at a time. <see cref="Publish"/> makes writes and the applied position
-/// visible to views atomically, and the manifest never contains part of a publish.
+/// One thread, called the owner, applies Raft entries and calls every method except <see cref="OpenReadView"/>, which
+/// any thread may call. A view is a read snapshot. Any thread may use and dispose a view or its cursors, one thread at
+/// a time. A publish (<see cref="Publish"/>) atomically makes the preceding writes and the applied position visible to
+/// new views. The manifest always describes the state as of a publish.
 /// </remarks>
 public sealed partial class StorageEngine : IStoreWriter, IDisposable
 {
@@ -23,14 +24,17 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
 
     // Only the owner writes these fields, and it does so under _gate.
     private ReadState _state;
-    private ReadState? _publishedState; // What views get during a spill, because files cannot hide unpublished writes.
-    private ulong _publishedSequence; // The last write that views see. Invariant: _publishedSequence <= _sequence.
-    private DeadRuns? _publishedDead;
+
+    // The state for new views during a spill (see Suspend). Files have no sequence numbers, so views could not filter
+    // out the unpublished writes in newer files.
+    private ReadState? _publishedState;
+    private ulong _publishedSequence; // The sequence number that views see. Invariant: _publishedSequence <= _sequence.
+    private DeadRuns? _publishedDead; // The key ranges known to have no live row, as of the last publish.
     private bool _isDisposed;
 
     private readonly SuspendedReads _suspended = new();
     private MemTable _active;
-    private ulong _sequence; // The last write. It restarts at 0 on opening, because files have no sequence numbers.
+    private ulong _sequence; // Numbers the writes. It restarts at 0 on opening, because files do not store it.
 
     private StorageEngine(EngineContext context, ManifestWriter manifest, ManifestState recovered, TableSet tables)
     {
@@ -54,7 +58,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     public LogPosition Applied { get; private set; }
 
     /// <summary>
-    /// True while the block cache misses often and reads wait for the disk, so that <see cref="PrefetchFor"/> pays.
+    /// True while the block cache misses often and reads wait for the disk, so that <see cref="PrefetchFor"/> helps.
     /// </summary>
     public bool ReadsDisk => _readers.ReadsDisk;
 
@@ -64,7 +68,9 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>Receives the key of each put and point deletion, on the owner's thread. Default: null.</summary>
     public RowWeigher? WriteWatcher { get; set; }
 
-    /// <summary>The feature level that all members support. It decides which formats new files may have.</summary>
+    /// <summary>
+    /// The feature level that all cluster members support. It decides which formats new files may have.
+    /// </summary>
     public int Level { get; set; } = FeatureLevel.First;
 
     /// <summary>The last durable position. Its index never decreases or exceeds the applied one.</summary>
@@ -110,11 +116,11 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         }
     }
 
-    /// <summary>Bytes of further memtables that level 0 can take before its runs make writes fail.</summary>
+    /// <summary>How many more bytes can be flushed before level 0 has so many runs that writes are refused.</summary>
     public long Level0RoomBytes =>
         Math.Max(0, MaxLevel0Runs - _tables.Level0Runs - _waiting.Count) * _context.Options.MemTableBytes;
 
-    // The state for the owner's reads, which must find the staged writes too.
+    // The state for the owner's reads, which must also find staged writes: those that the memtable has not indexed yet.
     private ReadState OwnState
     {
         get
@@ -124,7 +130,8 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         }
     }
 
-    // It includes the index pages of staged writes, so no decision depends on when those are linked.
+    // The size of the active memtable. Staged writes are indexed first, so that the size does not depend on when that
+    // happens otherwise.
     private long ActiveBytes
     {
         get
@@ -136,7 +143,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
 
     private long MaxLevel0Runs => 4L * _context.Options.Level0Files;
 
-    /// <summary>A number that grows by one with each put and each deletion.</summary>
+    /// <summary>Counts puts and deletions. A deletion of a range that is known to be empty does not count.</summary>
     public ulong Writes => _sequence;
 
     /// <summary>True while writes should be refused, because flushes or compactions are far behind.</summary>
@@ -193,7 +200,9 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         Invariant.Holds(key.Length > 0, $"an empty key");
         _records?.Written(RecordCache.HashOf(key), _sequence + 1);
         _dead.Written(key);
-        if (key[0] != 0) { _reclaimer.NotePut(); } // The host writes its own small rows even when a shard is idle.
+
+        // Keys that start with 0 hold replication metadata, which is written even when a shard is idle.
+        if (key[0] != 0) { _reclaimer.NotePut(); }
         WriteWatcher?.Invoke(key, key.Length + head.Length + tail.Length);
         _active.Stage(++_sequence, key, head, isTombstone: false, tail);
     }
@@ -213,7 +222,9 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     {
         Invariant.Holds(upper.Length > 0, $"a range without an end");
         if (lower.IsEmpty) { lower = [0]; } // The smallest valid key.
-        ReadOnlySpan<byte> from = _dead.EndOfRun(lower); // An owner may trim a queue from its very first key each time.
+
+        // Skips a start that is known to be deleted, as when a queue is trimmed from its first key again.
+        ReadOnlySpan<byte> from = _dead.EndOfRun(lower);
         if (from.SequenceCompareTo(upper) >= 0) { return; }
         _records?.WrittenRange(from, upper, _sequence + 1);
         _reclaimer.NoteGarbage();
@@ -255,7 +266,10 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         if (_flushRequested || before is not null || IsMemTableFull) { Rotate(); }
     }
 
-    /// <summary>Lets new views skip the dead runs that readers have reported. For the owner's ticks.</summary>
+    /// <summary>
+    /// Lets new views skip the fully deleted key ranges that readers have reported (<see cref="DeadRunIndex"/>). The
+    /// owner calls it periodically.
+    /// </summary>
     public void LearnDeadRuns()
     {
         if (_isDisposed) { return; }
@@ -267,12 +281,13 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>Steps that cursors and range deletions have taken over deleted rows.</summary>
     internal long SkippedRows => _dead.Skips;
 
-    /// <summary>The searches in the active memtable that <see cref="RecentNodes"/> has not saved.</summary>
+    /// <summary>The index searches in the active memtable that <see cref="RecentNodes"/> could not avoid.</summary>
     internal (long Lookups, long Scans) MemTableSearches => (_active.Searches, _active.VersionSearches);
 
     /// <summary>
-    /// Called when the owner pauses between two publishes. A full memtable is spilled: it goes to a file that the owner
-    /// reads, but that neither views nor the manifest know until the next publish.
+    /// Called when the owner pauses in the middle of a long command. If the memtable is full, it is spilled: flushed
+    /// with its unpublished writes. The owner reads the new file, but views see it only after the next publish, and the
+    /// manifest lists it only after the flush that follows that publish.
     /// </summary>
     public void Suspend()
     {
@@ -345,7 +360,8 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         _waiting.Clear();
     }
 
-    // Returns null if the key needs a search. This lookup leaves the staged writes to be linked as a group.
+    // Returns null if the key needs a search. Unlike a search, this lookup does not force the memtable to index its
+    // staged writes.
     private unsafe bool? FindRecent(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         byte* node = _active.FindRecent(key, _sequence);

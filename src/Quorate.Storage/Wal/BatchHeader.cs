@@ -29,7 +29,7 @@ internal readonly record struct BatchHeader
 
     public const ushort CurrentVersion = 1;
 
-    /// <summary>The same header, in front of encrypted records.</summary>
+    /// <summary>The version of encrypted batches. Their header has the same layout.</summary>
     public const ushort EncryptedVersion = 2;
 
     private const uint Magic = 0x4C415751; // "QWAL"

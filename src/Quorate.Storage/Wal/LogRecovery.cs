@@ -15,7 +15,7 @@ internal sealed class LogRecovery
     private readonly string _directory;
     private readonly List<SegmentScan> _scans = [];
     private readonly SortedDictionary<ShardId, ReplayedEntries> _entries = [];
-    private readonly WalState _whole = new(); // The state at the end.
+    private readonly WalState _whole = new(); // The state after all records, including unsynced ones.
     private List<(SegmentScan Scan, uint End)> _links = []; // All segments of the log, oldest first.
     private WalPosition _end;
 
@@ -27,7 +27,9 @@ internal sealed class LogRecovery
     /// <summary>Files without a valid batch header, which may be reused at once.</summary>
     public List<WalSegment> Blank { get; } = [];
 
-    /// <summary>Files that hold nothing the log needs once <see cref="Carried"/> is durable elsewhere.</summary>
+    /// <summary>
+    /// Files that hold nothing the log needs once the records in <see cref="Carried"/> have been rewritten and synced.
+    /// </summary>
     public List<WalSegment> Free { get; } = [];
 
     /// <summary>The state at <see cref="Synced"/>.</summary>
@@ -52,7 +54,9 @@ internal sealed class LogRecovery
     /// <summary>Where the last whole batch of the log ends.</summary>
     public WalPosition End => _end;
 
-    /// <summary>The segments from the one that holds <see cref="Synced"/> on, needed or not.</summary>
+    /// <summary>
+    /// The segment that holds <see cref="Synced"/> and all later ones, even if they are not in the log.
+    /// </summary>
     public IEnumerable<SegmentScan> Tail => _scans.Where(scan => scan.Sequence >= Synced.Sequence);
 
     /// <param name="files">The file system.</param>
@@ -78,7 +82,7 @@ internal sealed class LogRecovery
     }
 
     /// <summary>
-    /// Returns the offset at which the log leaves a segment, or null if the segment is not part of the log.
+    /// Returns the offset at which the log's batches in a segment end, or null if the segment is not part of the log.
     /// </summary>
     public uint? EndOf(ulong sequence)
     {
@@ -119,7 +123,7 @@ internal sealed class LogRecovery
         }
     }
 
-    // A segment gets its name only once it has its full length, so no crash leaves a shorter one.
+    // A segment is renamed into place only once it has its full length, so no crash leaves a shorter one.
     private static void CheckLength(SegmentReader reader, string path)
     {
         if (reader.Length < 4096 || reader.Length % 4096 != 0)
@@ -216,7 +220,8 @@ internal sealed class LogRecovery
                 _whole.Shard(record.Shard).Apply(record, whole);
                 EntriesOf(record.Shard).Apply(record, payload);
 
-                // A checkpoint repeats the preceding state, so only the oldest one is needed.
+                // The checkpoint that starts each segment repeats the preceding state of all shards, so only the oldest
+                // one is needed.
                 if (isDurable || (isState && isOldest)) { State.Shard(record.Shard).Apply(record, segment); }
                 else if (!isState) { Carried.Add(record, payload); }
             }
@@ -272,7 +277,7 @@ internal sealed class LogRecovery
 internal sealed class ReplayedEntries
 {
     private readonly List<LogEntry> _written = [];
-    private readonly SortedList<ulong, LogEntry> _copies = [];
+    private readonly SortedList<ulong, LogEntry> _copies = []; // Entries that were copied out of older segments.
 
     public void Apply(in WalRecord record, ReadOnlySpan<byte> payload)
     {
@@ -286,7 +291,8 @@ internal sealed class ReplayedEntries
                 _copies[record.Index.Value] = Entry(record, payload);
                 break;
             case WalRecordType.Release:
-                // The list has no gaps, so an entry's position follows from its index.
+                // A release discards a prefix of the entries. The list has no gaps, so an entry's position follows from
+                // its index.
                 ulong released = _written.Count == 0 ? 0 : record.Index.Value + 1 - Math.Min(record.Index.Value + 1, _written[0].Index.Value);
                 _written.RemoveRange(0, (int)Math.Min((ulong)_written.Count, released));
                 if (_copies.Count > 0 && _copies.Keys[^1] <= record.Index.Value) { _copies.Clear(); }

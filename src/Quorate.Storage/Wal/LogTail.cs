@@ -13,8 +13,11 @@ internal static class LogTail
     /// <summary>Makes the tail of the log durable in place, and erases the torn writes after it.</summary>
     /// <param name="files">The file system.</param>
     /// <param name="directory">The log's own directory.</param>
-    /// <param name="found">What recovery has read, possibly from the operating system's cache.</param>
-    /// <returns>The same log with nothing to carry; null if there is no log, or the disk lacks a part of it.</returns>
+    /// <param name="found">The result of recovery, which may have read data from the page cache.</param>
+    /// <returns>
+    /// The same log, with no unsynced records to rewrite. Null if there is no log, or if part of it existed only in the
+    /// page cache.
+    /// </returns>
     public static LogRecovery? Settle(IFileSystem files, string directory, LogRecovery found)
     {
         if (found.End == WalPosition.Zero) { return null; }
@@ -26,7 +29,8 @@ internal static class LogTail
         LogRecovery settled = LogRecovery.Read(files, directory, isSettled: true);
         if (settled.End != found.End) { return null; }
 
-        // New batches would fill the hole in front of the dropped ones, and make them a part of the log again.
+        // Delete the segments after the end of the log. New batches could otherwise close the gap before them, and the
+        // next recovery would accept their stale contents.
         foreach (WalSegment dropped in settled.Free.FindAll(segment => segment.Sequence > settled.End.Sequence))
         {
             files.Delete(dropped.Path);

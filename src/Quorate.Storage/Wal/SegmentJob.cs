@@ -8,7 +8,8 @@ namespace Quorate.Storage.Wal;
 /// </summary>
 public sealed class SegmentJob
 {
-    // Linux caches each write as one folio, and a later write into a large folio walks all its blocks.
+    // Zeros are written in small pieces. A large write creates a large folio (a group of pages) in Linux's page cache,
+    // and each later small write into that folio has to visit all its blocks.
     private const int FillBytes = 16 * 1024;
 
     private readonly IFileSystem _files;
@@ -41,7 +42,7 @@ public sealed class SegmentJob
         _isDone = true;
     }
 
-    // Creates a file of this length and syncs it.
+    // Creates a file of this length, with fallocate if allowed and supported or else by writing zeros, and syncs it.
     internal static void Create(IFileSystem files, string path, long length, bool allocates)
     {
         if (files.Exists(path)) { files.Delete(path); }

@@ -3,7 +3,9 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Wal;
 
-/// <summary>Reads the batches of one segment through a window, so that a large file takes little memory.</summary>
+/// <summary>
+/// Reads the batches of one segment through a sliding buffer, so that a large file takes little memory.
+/// </summary>
 internal sealed class SegmentReader : IDisposable
 {
     private const string Suffix = ".wal";

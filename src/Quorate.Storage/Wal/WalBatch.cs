@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Wal;
 
 /// <summary>
-/// Records of any number of shards that the log writes together. A loop fills the batch, and the sync thread writes it.
-/// It can be reused.
+/// Records of any number of shards that the log writes together. An event loop fills the batch, and the log's sync
+/// thread writes it. It can be reused.
 /// </summary>
 /// <remarks>
 /// A batch is atomic: after a crash, either all its records survive or none. Adding a record copies its payload.
@@ -14,7 +14,8 @@ public sealed class WalBatch
     // Clear frees a buffer that has grown beyond this size.
     private const int KeepBytes = 8 * 1024 * 1024;
 
-    // Reading a smaller record twice is cheaper than combining checksums.
+    // Each record counts in its own checksum and in the batch's. Below this size, reading it twice is cheaper than
+    // deriving one checksum from the other.
     private const int MinCombinedBytes = 4096;
 
     private ByteWriter _bytes = new(4096);
@@ -45,7 +46,10 @@ public sealed class WalBatch
     public void AddHardState(ShardId shard, in HardState state) =>
         Add(new(WalRecordType.HardState, shard, state.Commit, state.Term, state.Vote.Value, 0));
 
-    /// <summary>Releases the shard's entries up to this position, which its engine has made durable.</summary>
+    /// <summary>
+    /// Discards the shard's entries up to this position (log compaction), because its storage engine has flushed their
+    /// effects.
+    /// </summary>
     public void AddRelease(ShardId shard, LogPosition upTo) =>
         Add(new(WalRecordType.Release, shard, upTo.Index, upTo.Term, 0, 0));
 

@@ -46,8 +46,8 @@ public sealed record WalRecordItem(
 /// <summary>The last item, with the outcome that opening the log would have.</summary>
 /// <param name="Defect">Why opening would fail; null if it would succeed.</param>
 /// <param name="TornBytes">See <see cref="WalRecovery.TornBytes"/>.</param>
-/// <param name="Shards">Shards in it.</param>
-/// <param name="Entries">Entries in it that are still needed.</param>
+/// <param name="Shards">The number of shards in the log.</param>
+/// <param name="Entries">The number of entries that are still needed.</param>
 public sealed record WalVerdictItem(string? Defect, long TornBytes, int Shards, long Entries) : WalItem;
 
 /// <summary>Lists every segment, batch and record of a log for display, damaged or not. It changes nothing.</summary>

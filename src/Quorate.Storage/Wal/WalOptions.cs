@@ -16,13 +16,15 @@ public sealed record WalOptions
     internal int PageBytes { get; init; } = 4096;
 
     /// <summary>
-    /// Freed segments kept for reuse, the prepared one not counted. Default: 4, which is as many as an idle shard frees
-    /// at once. With fewer, the log would delete segments and fill new ones with zeros.
+    /// The number of freed segments kept for reuse, besides the prepared next one. Default: 4, because that many become
+    /// free at once when an idle shard's entries are copied forward. With fewer, the log would delete segments and fill
+    /// new ones with zeros.
     /// </summary>
     public int SpareSegments { get; init; } = 4;
 
     /// <summary>
-    /// Live entries in a segment this far behind the newest are copied forward, so that it can be freed. Default: 3.
+    /// Live entries in a segment this far behind the newest are copied forward, so that it can be freed. The copy is
+    /// postponed while they fill much of the segment. Default: 3.
     /// </summary>
     public int MaxSegmentsBehind { get; init; } = 3;
 

@@ -12,7 +12,7 @@ public enum WalRecordType : byte
     /// <summary>Term, vote and commit index.</summary>
     HardState = 2,
 
-    /// <summary>Entries up to here are not needed any more.</summary>
+    /// <summary>The entries up to this position are no longer needed (log compaction).</summary>
     Release = 3,
 
     /// <summary>A snapshot replaced all entries. The log continues after this position.</summary>
@@ -24,7 +24,7 @@ public enum WalRecordType : byte
     /// <summary>A copy of a live entry, written so that its old segment can be freed. It replaces nothing.</summary>
     Copy = 6,
 
-    /// <summary>A tombstone remembered in a new segment. Removes nothing.</summary>
+    /// <summary>An earlier tombstone, repeated in the checkpoint that starts a segment. It removes nothing.</summary>
     OldTombstone = 7,
 
     /// <summary>

@@ -8,7 +8,7 @@ namespace Quorate.Storage.Wal;
 /// <param name="HardState">
 /// The last durable hard state, or the default if none was written since the shard was created or removed.
 /// </param>
-/// <param name="Released">Position up to which entries may be missing.</param>
+/// <param name="Released">The position up to which the log was compacted.</param>
 /// <param name="Entries">All entries after <paramref name="Released"/>, without gaps.</param>
 /// <param name="Tombstones">Replicas of this shard that were removed from this node, ordered by id.</param>
 public sealed record RecoveredShard(

@@ -18,11 +18,16 @@ internal sealed class WalSegment(ulong sequence, string path, long length)
     /// <summary>The number of <see cref="EntryRun"/>s in this segment. At 0 it holds no live entry.</summary>
     public int NeededRuns { get; set; }
 
-    /// <summary>True if this process has written all of it, so that its runs know their batches.</summary>
+    /// <summary>
+    /// True if this process has written all of it, so that each <see cref="EntryRun.Batches"/> is complete.
+    /// </summary>
     public bool IsIndexed { get; init; }
 }
 
-/// <summary>Consecutive entries of a shard whose live copies are all in one segment.</summary>
+/// <summary>
+/// Consecutive live entries of a shard that are stored in one segment. An entry is live until it is released (by log
+/// compaction) or replaced.
+/// </summary>
 internal sealed class EntryRun(WalSegment segment, ulong first, ulong last, long bytes)
 {
     public WalSegment Segment { get; } = segment;
@@ -31,7 +36,7 @@ internal sealed class EntryRun(WalSegment segment, ulong first, ulong last, long
 
     public ulong Last { get; private set; } = last;
 
-    /// <summary>Bytes of their records, an estimate once the run was cut.</summary>
+    /// <summary>Bytes of their records, an estimate after <see cref="Cut"/>.</summary>
     public long Bytes { get; private set; } = bytes;
 
     /// <summary>The offsets of the batches that hold them, if <see cref="WalSegment.IsIndexed"/>.</summary>
@@ -121,7 +126,7 @@ internal sealed class WalShard(ShardId id)
         int at = Runs.FindLastIndex(run => run.First <= index);
         if (at >= 0 && Runs[at].Last >= index)
         {
-            // Copies are made from the front of a run to its end, so the run they leave never splits.
+            // Entries are copied in index order, so a copy always removes the first entry of its old run.
             EntryRun run = Runs[at];
             if (run.Segment == segment) { return; }
             Invariant.Holds(run.First == index, $"copy of {index} out of a run from {run.First}");

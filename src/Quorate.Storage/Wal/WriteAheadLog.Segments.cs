@@ -2,11 +2,14 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Wal;
 
-// Creates, rotates and frees segments, and copies the entries of lagging shards out of old ones.
+// Creates, rotates and frees segments, and copies the entries of lagging shards out of old ones. An entry is live until
+// its shard releases or replaces it. A checkpoint is the first batch of a segment, with the state of all shards.
 public sealed partial class WriteAheadLog
 {
     private const int MaxBatchBytes = 1024 * 1024 * 1024;
-    private const int BulkSyncBytes = 48 * 1024; // Zeros speed up only smaller syncs.
+
+    // From this average sync size on, segments use fallocate. Zero-filling speeds up only smaller syncs.
+    private const int BulkSyncBytes = 48 * 1024;
     private const int CopyWindowBytes = 16 * 1024; // The batches of a quiet shard lie far apart.
     private const string JobFileName = "next.tmp";
     private const string OwnFileName = "short.tmp";
@@ -17,10 +20,14 @@ public sealed partial class WriteAheadLog
     private long _lateBytes; // The length of the last segment that a job did not finish in time.
     private long _periodBytes; // Written since the last EndPeriod.
     private bool _isShrinking;
-    private bool _mayShorten; // The current shrink has not replaced a long segment yet.
+    private bool _mayShorten; // TryShrink has not tried to switch to a short segment in this period.
     private bool _copying;
-    private bool _isOutOfSpace; // In this shortage, the log was opened or not even a short segment fitted.
-    private bool _isShortOfSpace; // Set when a segment does not fit, until a quarter of the full length fits.
+
+    // A severe case of _isShortOfSpace: the disk was full at opening, or even a short segment did not fit.
+    private bool _isOutOfSpace;
+
+    // Set when the disk has no room for a segment. Cleared when one of at least SegmentBytes / 4 fits.
+    private bool _isShortOfSpace;
 
     /// <summary>
     /// Runs a job on another thread, and calls <see cref="PrepareNext"/> on the log's thread afterwards. The job must
@@ -30,7 +37,8 @@ public sealed partial class WriteAheadLog
 
     /// <summary>
     /// Makes the next segment ready, and deletes segments beyond the spare ones. With <see cref="StartJob"/> it only
-    /// renames a file, unless the disk is full, so the owner calls it after each <see cref="Sync"/>.
+    /// renames a file and syncs the directory, unless the disk is full. The caller can thus afford to call it after
+    /// each <see cref="Sync"/>.
     /// </summary>
     /// <exception cref="DiskException">
     /// With <see cref="DiskFault.Full"/>, there is no space for another segment. The log stays usable, but a later
@@ -61,7 +69,7 @@ public sealed partial class WriteAheadLog
 
         try
         {
-            long nextBytes = _next is null ? NextBytes : 0; // The surplus counts, so that a busy log grows.
+            long nextBytes = _next is null ? NextBytes : 0; // Before TakeSurplus lowers DiskBytes, so a busy log grows.
             Maintain(TakeSurplus(), nextBytes);
             if (!HasJobs && _chain.Count - 1 >= _options.MaxSegmentsBehind) { CopyOldest(); }
         }
@@ -73,8 +81,8 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>
-    /// Ends a period of some seconds. If the log is much larger than what was written in it, <see cref="TryShrink"/>
-    /// has work to do.
+    /// Called periodically. If little was written since the last call and the log is much larger than that, it enables
+    /// <see cref="TryShrink"/>.
     /// </summary>
     public void EndPeriod()
     {
@@ -84,8 +92,9 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>
-    /// Takes one short step to return the space of a quiet log: deletes the spare segments, continues in a short
-    /// one, or copies the live entries out of the oldest. Call <see cref="PrepareNext"/> once it has returned false.
+    /// Takes one short step to free the disk space of a nearly idle log: deletes the spare segments, switches to a
+    /// short segment, or copies the live entries out of the oldest. Call <see cref="PrepareNext"/> once it has returned
+    /// false.
     /// </summary>
     /// <returns>False if there was nothing to do, or if a job has to end first.</returns>
     /// <exception cref="DiskException">The log may not be used any more.</exception>
@@ -157,7 +166,8 @@ public sealed partial class WriteAheadLog
         return true;
     }
 
-    // On a full disk the segments are short, and a deletion must free its space at once.
+    // True if segments are created and deleted in the background. On a full disk the log does that itself: the segments
+    // are short then, and a deletion must free its space at once.
     private bool HasJobs => StartJob is not null && !_isShortOfSpace;
 
     private bool Allocates => _bytesPerSync >= BulkSyncBytes;
@@ -166,10 +176,11 @@ public sealed partial class WriteAheadLog
     private long OrdinaryBytes =>
         Math.Clamp(Math.Max(DiskBytes, 2 * _lateBytes), _options.MinSegmentBytes, _options.SegmentBytes);
 
-    // After a shortage the segments grow by doubling, so that the next one does not take all the room that was freed.
+    // After the disk was full, the segments grow by doubling, so that the next one does not take all the room that was
+    // freed.
     private long NextBytes => _isShortOfSpace ? Math.Min(OrdinaryBytes, 2 * Current.Length) : OrdinaryBytes;
 
-    // Room for the closing batch is kept in every segment, so that a clean stop never needs a new one.
+    // Room for the batch that marks a clean stop is kept in every segment, so that a clean stop never needs a new one.
     private static long RoomIn(WalSegment segment) => segment.Length - segment.End - BatchHeader.Padded(0);
 
     private bool RotateFor(WalBatch batch)
@@ -195,7 +206,7 @@ public sealed partial class WriteAheadLog
 
         if (_next is null)
         {
-            // A write does not wait for a long segment that is late.
+            // If the background job has not finished the next segment, create a short one instead of waiting.
             TakeJobResult();
             _lateBytes = _job?.Created?.Length ?? _lateBytes;
             long wanted = HasJobs ? SpareFor(minBytes) ?? _options.MinSegmentBytes : NextBytes;
@@ -235,7 +246,8 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    // A segment's name never appears before it has its full length, so a short one is always damage.
+    // A segment is renamed into place only once it has its full length, so recovery can treat a truncated one as
+    // corrupt.
     private void PrepareSegment(long length)
     {
         string path = $"{_directory}/{SegmentReader.NameOf(_highestSequence + 1)}";
@@ -258,7 +270,8 @@ public sealed partial class WriteAheadLog
         _next = new WalSegment(_highestSequence, path, length) { IsIndexed = true };
     }
 
-    // The length of a spare segment that can be the next one. The file of a job has no sequence number yet.
+    // Returns the length of a spare segment that can be the next one, or null. Sequence 0 marks the file that a
+    // SegmentJob has created, which is accepted even if another length is wanted now.
     private long? SpareFor(long minBytes)
     {
         long wanted = NextBytes;
@@ -289,6 +302,8 @@ public sealed partial class WriteAheadLog
         return surplus;
     }
 
+    // Deletes the surplus segments. If background jobs are in use, a job does that, and also creates a segment of
+    // nextBytes unless that is 0.
     private void Maintain(WalSegment[] surplus, long nextBytes = 0)
     {
         if (!HasJobs)
@@ -319,7 +334,8 @@ public sealed partial class WriteAheadLog
         _copying = false;
     }
 
-    // A few entries of idle shards hold old segments, and a full disk cannot wait until they are far enough behind.
+    // Frees old segments that only a few entries of idle shards keep alive. On a full disk, this cannot wait until they
+    // are MaxSegmentsBehind old.
     private void ReleaseOldSegments()
     {
         try
@@ -368,8 +384,9 @@ public sealed partial class WriteAheadLog
         copies.Clear();
     }
 
-    // All writes wait meanwhile, so it reads only the batches of live runs where it knows them. If an entry was
-    // replaced within the segment, its last record there is the live one.
+    // Locates the live entries of a segment. This blocks all writes, so it reads only the batches with live entries if
+    // their offsets are known (IsIndexed). If an entry was replaced within the segment, its last record there is the
+    // live one.
     private SortedDictionary<(ShardId Shard, LogIndex Index), LiveRecord> FindLive(
         SegmentReader reader, WalSegment segment)
     {
@@ -402,6 +419,6 @@ public sealed partial class WriteAheadLog
         return live;
     }
 
-    // An encrypted record cannot be read again without its whole batch, so it is kept.
+    // An encrypted record cannot be read again without its whole batch, so Decrypted keeps its plaintext.
     private readonly record struct LiveRecord(long Offset, int Bytes, byte[]? Decrypted);
 }

@@ -22,14 +22,14 @@ public sealed partial class WriteAheadLog : IDisposable
     private readonly List<WalSegment> _chain;    // The log's segments, oldest first. Batches go to the last one.
     private readonly List<WalSegment> _free;     // Reusable segments. None of them holds a live entry.
     private readonly List<IFile> _unsynced = []; // Files of earlier segments with bytes that no sync has covered yet.
-    private readonly WalBatch _own = new();      // Checkpoints, copies and the closing batch.
+    private readonly WalBatch _own = new();      // For each segment's first batch, and for the clean-stop batch.
 
     private volatile string[] _paths = [];
     private IFile? _file;
     private WalPosition _end;       // The end of the last written batch. It never decreases.
     private WalPosition _synced;    // Everything before it is durable. Invariant: _synced <= _end.
     private ulong _firstLive;       // The first needed segment, as of the last header. It never decreases.
-    private ulong _highestSequence; // No segment has a higher number, and numbers are never reused.
+    private ulong _highestSequence; // No segment has a higher number. It never decreases.
     private long _unsyncedBytes;
     private long _bytesPerSync; // A moving average.
     private bool _failed;
@@ -51,7 +51,9 @@ public sealed partial class WriteAheadLog : IDisposable
         PublishPaths();
     }
 
-    /// <summary>The segments in use. One leaves the list before it is renamed or deleted. Any thread.</summary>
+    /// <summary>
+    /// The paths of the segments in use. A segment leaves the list before it is renamed or deleted. Thread-safe.
+    /// </summary>
     public IReadOnlyList<string> SegmentPaths => _paths;
 
     /// <summary>Bytes on disk, spare segments included.</summary>
@@ -79,7 +81,7 @@ public sealed partial class WriteAheadLog : IDisposable
         return log;
     }
 
-    /// <summary>Opens the log, and lets the owner validate the recovered state before the log is changed.</summary>
+    /// <summary>Opens the log, and lets the caller validate the recovered state before the log is changed.</summary>
     /// <param name="files">The file system.</param>
     /// <param name="directory">The log's own directory.</param>
     /// <param name="options">Sizes.</param>

@@ -9,9 +9,9 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 internal sealed unsafe class Block : Shared
 {
-    private const int Grain = 1024; // Blocks of similar sizes can reuse each other's memory.
-    private const int FineGrain = 256; // A full block slightly exceeds 4 KiB, and would waste most of a Grain.
-    private const int ValueGrain = 64; // For shorter blocks, which are mostly single values.
+    private const int Grain = 1024; // A reused allocation wastes less than this many bytes.
+    private const int FineGrain = 256; // The allocation unit above 4 KiB, which a full block slightly exceeds.
+    private const int ValueGrain = 64; // The allocation unit of shorter blocks, which are mostly single values.
     private const int FineGrainAbove = 4096;
 
     private readonly BlockPool? _home;
@@ -29,7 +29,7 @@ internal sealed unsafe class Block : Shared
 
     public int Length { get; private set; }
 
-    // The length in the file, as in the block's handle.
+    // The length in the file, which is smaller than Length if the block was compressed.
     public int StoredLength { get; set; }
 
     // The number of bytes allocated.

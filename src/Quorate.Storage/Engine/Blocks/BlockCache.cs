@@ -6,8 +6,9 @@ namespace Quorate.Storage.Engine;
 /// <summary>
 /// A cache of verified blocks in native memory, shared by all engines and threads of a node. It evicts with a clock:
 /// each hit gives a block one more chance, up to three, and each pass of the clock hand takes one away. A block enters
-/// with no chance from a scan and with one from a point read, so scans mostly evict other scans. Blocks of engines with
-/// <see cref="EngineKeys.HasCacheReserve"/> are spared while they fill an eighth or less.
+/// with no chance from a scan and with one from a point read, so scans mostly evict other scans. Eviction passes over
+/// the blocks of engines with <see cref="EngineKeys.HasCacheReserve"/> while those fill at most an eighth of the
+/// budget.
 /// </summary>
 /// <remarks>
 /// Generalized CLOCK (Smith, "Sequentiality and prefetching in database systems", 1978) approximates LRU, but a hit
@@ -16,11 +17,11 @@ namespace Quorate.Storage.Engine;
 /// </remarks>
 public sealed class BlockCache
 {
-    private const int ShardCount = 16; // Reduces lock contention.
-    private const int MaxLentPart = 4;
-    private const int KeptPart = 4;
+    private const int ShardCount = 16; // Partitions with their own locks. They are unrelated to Raft shards.
+    private const int MaxLentPart = 4; // Record caches may borrow at most a quarter of the capacity.
+    private const int KeptPart = 4; // Yield leaves the cache at least a quarter of what is not lent.
     private const int ReservedPart = 8;
-    private const ulong ReservedFile = 1UL << 63;
+    private const ulong ReservedFile = 1UL << 63; // Set in the file ids of engines that use the reserve.
     private const int MaxChances = 3;
     private const int ScorePerMiss = 16; // A hit subtracts 1, so the score grows above a miss rate of 1 in 17.
     private const int HighMissScore = 8 * ScorePerMiss;
@@ -30,8 +31,8 @@ public sealed class BlockCache
     private readonly object _gate = new();
     private ulong _files;
     private readonly long _bytes;
-    private long _lent;
-    private long _yielded;
+    private long _lent; // Bytes of the capacity that record caches have borrowed.
+    private long _yielded; // Bytes of the capacity that Yield has given up.
     private int _missScore; // Only a hint: it is not synchronized, so updates may be lost or late.
 
     /// <summary>Creates an empty cache.</summary>
@@ -78,13 +79,14 @@ public sealed class BlockCache
         }
     }
 
-    /// <summary>True while the recent miss rate is high enough for prefetching from disk to pay.</summary>
+    /// <summary>True while the recent miss rate is high enough to make prefetching from disk worthwhile.</summary>
     public bool MissesOften => _missScore >= HighMissScore;
 
     private long ShardBudget => Math.Max(_bytes - _lent - _yielded, (_bytes - _lent) / KeptPart) / ShardCount;
 
     /// <summary>
-    /// Leaves this many bytes of the budget unused from now on, but keeps at least a quarter. Thread-safe.
+    /// Shrinks the cache by this many bytes below its capacity, but to no less than a quarter. Each call replaces the
+    /// previous amount. Thread-safe.
     /// </summary>
     public void Yield(long bytes)
     {
@@ -95,7 +97,8 @@ public sealed class BlockCache
         }
     }
 
-    // Changes the part of the budget that a record cache borrows. Returns false if too much would be lent.
+    // Changes the part of the budget that a RecordCache (the row cache) borrows. Returns false if too much would be
+    // lent.
     internal bool TryLend(long before, long now)
     {
         using (Exclusive.Enter(_gate))
@@ -113,8 +116,8 @@ public sealed class BlockCache
         using (Exclusive.Enter(_gate)) { return ++_files | (hasReserve ? ReservedFile : 0); }
     }
 
-    // Returns the block with a reference for the caller, or null. A job's lookup counts as neither a hit nor a miss,
-    // and gives the block no further chance.
+    // Returns the block with a reference for the caller, or null. A background job's lookup counts as neither a hit nor
+    // a miss, and gives the block no further chance.
     internal Block? Find(ulong file, long offset, bool isPassed = false)
     {
         var key = new BlockKey(file, offset);
@@ -126,7 +129,7 @@ public sealed class BlockCache
         return found;
     }
 
-    // Does not count as a use.
+    // Does not count as a hit or a miss, and does not delay the block's eviction.
     internal bool Contains(ulong file, long offset)
     {
         var key = new BlockKey(file, offset);

@@ -1,6 +1,8 @@
 namespace Quorate.Storage.Engine;
 
-/// <summary>A failed compression takes as long as a successful one, so failures make the attempts rarer.</summary>
+/// <summary>
+/// Skips compression attempts after repeated failures. An attempt on incompressible data wastes CPU time.
+/// </summary>
 internal sealed class CompressionBackoff
 {
     private const int FailuresPerSkip = 4;
@@ -11,7 +13,7 @@ internal sealed class CompressionBackoff
 
     public int Attempts { get; private set; }
 
-    // True if the caller should try to compress its next piece, and report the result.
+    // True if the caller should try to compress its next block or value. It must then call Report.
     public bool TakeTurn() => _skips-- <= 0;
 
     public void Report(bool hasShrunk)

@@ -3,7 +3,8 @@ using System.Collections.Immutable;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// The plan of one compaction. All its files belong to one <see cref="TableSet"/>, which the job holds.
+/// The plan of one compaction. All its files belong to one <see cref="TableSet"/>, which the job holds. "Deleted
+/// ranges" are range tombstones, and higher levels have lower numbers.
 /// </summary>
 internal sealed class Compaction
 {
@@ -29,11 +30,12 @@ internal sealed class Compaction
 
     public ImmutableArray<TableFile> Inputs { get; }
 
-    // Files of the target level that lie between the inputs and stay, in key order. No input has a record or a deleted
-    // range within their bounds.
+    // Files of the target level that lie between the inputs but are not rewritten, in key order. No input has a record
+    // or a deleted range within their bounds.
     public ImmutableArray<TableFile> Skipped { get; init; } = [];
 
-    // True if an output ends after a streak (see TableOutputs.NoteSource), so that later compactions can skip it.
+    // True if an output file ends after many consecutive records in which the two levels do not interleave (a streak,
+    // see TableOutputs.NoteSource). Later compactions can probably skip such a file.
     public bool SplitsAtStreaks { get; init; }
 
     public byte[] Smallest { get; }
@@ -57,7 +59,8 @@ internal sealed class Compaction
 
     public ImmutableArray<TableFile> InputsOf(int level) => _inputs[level];
 
-    // File numbers for the outputs. Each skipped file can end one, and so can each streak.
+    // Returns how many file numbers to reserve for the outputs. Each skipped file and each streak can end an output
+    // early.
     public int NumbersNeeded(EngineOptions options)
     {
         bool hasStreaks = SplitsAtStreaks && Inputs.Any(options.IsSkippable);
@@ -71,7 +74,8 @@ internal sealed class Compaction
         var sources = new List<SourceCursor>();
         KeyRanges all = KeyRanges.None;
 
-        // Ranges in higher levels drop records too. Those levels keep their ranges while anything older lies below.
+        // Range tombstones in higher levels also remove input records. They need not be copied to the outputs, because
+        // their own levels keep them while older files lie below.
         KeyRanges above = RangesAbove();
         if (!above.IsEmpty) { sources.Add(new LevelCursor([], BlockUse.Pass, above)); }
         foreach (TableFile table in _inputs[0])
@@ -145,9 +149,11 @@ internal sealed class Compaction
     public static bool StartsAtOrBefore(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix) =>
         key[..Math.Min(key.Length, prefix.Length)].SequenceCompareTo(prefix) <= 0;
 
-    // Twice as many file numbers as the input would fill, plus a margin. Outputs are seldom larger than their inputs.
+    // Returns twice as many file numbers as the input would fill, plus a margin. Outputs are seldom larger than their
+    // inputs.
     public static int ReservedNumbers(long inputBytes, EngineOptions options) => (int)Math.Min(1_000_000, 16 + (2 * inputBytes / options.FileBytes));
 
+    // Returns the inclusive lower and the exclusive upper bound of the tables' keys.
     public static (byte[] Smallest, byte[] End) RangeOf(ImmutableArray<TableFile> tables)
     {
         byte[] smallest = tables[0].Info.Smallest;

@@ -3,13 +3,16 @@ using System.Collections.Immutable;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Chooses the next compaction. It uses only the metadata of the files and the options, and reads no blocks.
+/// Chooses the next compaction. It uses only the metadata of the files and the options, and reads no blocks. The base
+/// level is the one into which level 0 is compacted. A run is a sorted run, and a deleted range is a range tombstone,
+/// which hides older records.
 /// </summary>
 internal static class CompactionPicker
 {
-    // Level 0 is compacted within itself if each of its bytes would rewrite more than this many bytes of the base.
+    // Level 0 is compacted within itself if each of its bytes would rewrite more than this many bytes of the base
+    // level.
     private const int MaxRewriteFactor = 4;
-    private const int OverheadPart = 16; // Of a full file: the fixed cost of a compaction, where files are grouped.
+    private const int OverheadPart = 16; // PickFiles adds 1/16 of FileBytes to the cost of each group of files.
 
     // Returns the compaction of the level with the highest score, or null if no level has reached its target.
     public static Compaction? Pick(TableSet tables, EngineOptions options)
@@ -70,7 +73,8 @@ internal static class CompactionPicker
     public static Compaction? PickOld(TableSet tables, int level, ulong before) =>
         tables.Levels[level].FirstOrDefault(table => table.Info.Number < before) is { } old ? Rewrite(tables, level, old) : null;
 
-    // Picks a file with deleted ranges, if such ranges hide a large part of the value files.
+    // Picks a file with deleted ranges, if such ranges cover records that point to a large part of the value files.
+    // Compacting it drops those pointers, so that the values can be freed.
     public static Compaction? PickHiding(TableSet tables)
     {
         for (int level = 0; tables.HidesValues && (level == 0 || !tables.IsLowest(level)); level++)
@@ -133,7 +137,8 @@ internal static class CompactionPicker
         return null;
     }
 
-    // Returns the top file of the deepest stack in level 0, and all files connected to it by overlap.
+    // Returns a file of level 0's newest run, where the most files overlap, and all files of level 0 that overlap it
+    // directly or transitively.
     private static ImmutableArray<TableFile> Deepest(TableSet tables)
     {
         ImmutableArray<TableFile> connected = [tables.Runs[0][0]];
@@ -161,9 +166,9 @@ internal static class CompactionPicker
         return [.. tables.Levels[0].Where(table => chosen.Contains(table.Info.Number))];
     }
 
-    // Picks the files that cost the least per byte moved down. Skipping leaves small files in the base level. Neighbors
-    // go down together, up to the size of one file, and a fixed cost favors large groups, so lower levels keep large
-    // files.
+    // Picks the files that rewrite the fewest bytes of the lower level per byte moved down. Compactions that skip files
+    // (see UntouchedFiles) leave small files in the base level. Adjacent small files are therefore compacted together,
+    // up to FileBytes, and a fixed cost per compaction favors large groups. This keeps the files of lower levels large.
     private static Compaction PickFiles(TableSet tables, EngineOptions options, int from, int to)
     {
         ImmutableArray<TableFile> upper = tables.Levels[from];
@@ -198,7 +203,8 @@ internal static class CompactionPicker
         return Merge(tables, from, upper.Slice(best.First, best.Count), to);
     }
 
-    // Files of level 0 and the files below them, except those in which they change nothing.
+    // Compacts files of level 0 with the overlapping files of the target level. It leaves out those target files within
+    // whose bounds level 0 has no record and no deleted range (TableSet.Untouched).
     private static Compaction MergeTouched(TableSet tables, ImmutableArray<TableFile> upper, int to)
     {
         ImmutableArray<TableFile> skipped = Overlapping(tables.Untouched, upper);

@@ -4,8 +4,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Finds bottom files that newer deleted ranges mostly hide. A range tombstone takes a few bytes however much it hides.
-/// In key ranges without further writes, such as the rows of old collections, no compaction by size would move it down.
+/// Finds files of the bottom level in which newer range tombstones cover most records. A range tombstone takes a few
+/// bytes however much it covers. In key ranges without further writes, such as the rows of deleted Redis collections,
+/// no size-triggered compaction would move it down and free the space.
 /// </summary>
 internal static class HiddenRecords
 {
@@ -16,7 +17,8 @@ internal static class HiddenRecords
     /// </summary>
     /// <param name="tables">All files.</param>
     /// <param name="minBytes">
-    /// The minimum total size. A small shard is flushed to free the log, and would otherwise be rewritten each time.
+    /// The minimum total size, unless <see cref="MaxFiles"/> files qualify. A small shard is flushed often to free log
+    /// segments, and would otherwise be rewritten after each flush.
     /// </param>
     public static ImmutableArray<TableFile> Find(TableSet tables, long minBytes)
     {
@@ -36,7 +38,8 @@ internal static class HiddenRecords
         bool AreWorthIt() => found.Count == MaxFiles || found.Sum(static table => table.Bytes) >= minBytes;
     }
 
-    // Uses a sample, because there may be a million ranges. HiddenValues covers the tables that point into value files.
+    // Tests only the keys in the index root, because there may be a million ranges. HiddenValues handles the tables
+    // that point into value files.
     private static bool IsMostlyHidden(TableFile table, KeyRanges above)
     {
         if (!table.Values.IsEmpty || !above.Overlaps(table.Info.Smallest, table.Info.End)) { return false; }

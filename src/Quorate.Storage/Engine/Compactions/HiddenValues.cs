@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Estimates the bytes in value files whose records are hidden by newer deleted ranges. A range tombstone takes a few
-/// bytes however much it hides, so compactions by size would leave it above those records for a long time.
+/// Estimates the bytes in value files (blob files) whose keys are covered by newer range tombstones. A range tombstone
+/// takes a few bytes however much it covers, so size-triggered compactions would take a long time to drop those keys.
 /// </summary>
 internal static class HiddenValues
 {

@@ -4,8 +4,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Finds the files that the next compaction of level 0 need not rewrite. A flush of several queues spans nearly all
-/// keys, but it has records only at the two ends of each queue.
+/// Finds the files that the next compaction of level 0 need not rewrite. When a shard stores several message queues,
+/// each flushed file spans nearly the whole key range. It has records only at the head and the tail of each queue,
+/// however, so the files in between are unaffected.
 /// </summary>
 internal static class UntouchedFiles
 {
@@ -31,7 +32,8 @@ internal static class UntouchedFiles
         {
             for (int at = 0; at < lower.Length; at++)
             {
-                // A file with few records stays only between two others that stay, so small files do not accumulate.
+                // A file with few records is skipped only if both neighbors are large and skipped too. Otherwise small
+                // files would accumulate.
                 int margin = IsLarge(at) ? 0 : 1;
                 if (!IsLarge(at - margin) || !IsLarge(at + margin)) { continue; }
                 byte[] smallest = lower[at - margin].Info.Smallest;

@@ -9,17 +9,20 @@ internal enum Verdict
     Keep,
     Drop,
 
-    /// <summary>The filter drops the record, but an older file may have the key: a tombstone takes its place.</summary>
+    /// <summary>
+    /// The compaction filter drops the record, but an older file may have the key: a tombstone takes its place.
+    /// </summary>
     Delete,
 }
 
 /// <summary>
-/// Decides which records of one table are garbage, given all other sources. Surveys and purges share it, so a purge
-/// removes what a survey has counted. It takes keys in ascending order.
+/// Decides which records of one table are garbage, given the memtables and all other tables. <see cref="SurveyJob"/>
+/// uses it to estimate the garbage and <see cref="PurgeJob"/> to remove it, so both apply the same rules. Keys must be
+/// passed in ascending order.
 /// </summary>
 internal sealed class GarbageJudge : IDisposable
 {
-    private const int MaxSteps = 4; // Steps through the newer sources before a seek is cheaper.
+    private const int MaxSteps = 4; // After this many Next calls on the newer data, a seek is cheaper.
 
     private readonly ReadView _view;
     private readonly TableFile _table;
@@ -29,12 +32,12 @@ internal sealed class GarbageJudge : IDisposable
     private readonly ICompactionFilter? _filter;
     private readonly MergingCursor _newer;
     private readonly ByteWriter _shown = new(); // The last key that the filter has seen.
-    private int _near;
+    private int _near; // The search hint for _hidden.
 
-    /// <param name="view">All sources.</param>
+    /// <param name="view">The memtables and tables.</param>
     /// <param name="table">The table.</param>
     /// <param name="run">The index of the table's run in <see cref="TableSet.Runs"/>.</param>
-    /// <param name="hidden">The ranges that newer sources have deleted.</param>
+    /// <param name="hidden">The range tombstones of the memtables and of newer runs.</param>
     /// <param name="keys">The state machine's description of its keys.</param>
     public GarbageJudge(ReadView view, TableFile table, int run, KeyRanges hidden, EngineKeys keys)
     {
@@ -86,7 +89,8 @@ internal sealed class GarbageJudge : IDisposable
         return _newer.IsValid && _newer.Key.SequenceEqual(key);
     }
 
-    // A filter may drop a record because of the one before it, such as a newer version in another file.
+    // Passes a record of another file or memtable to the compaction filter, and ignores the answer. A filter has state,
+    // and may drop a record because of the preceding one, such as a newer version of the same user key.
     private void Show(SourceCursor other)
     {
         if (_filter is null || !other.IsValid || other.IsTombstone) { return; }

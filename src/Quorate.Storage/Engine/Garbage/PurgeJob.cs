@@ -3,16 +3,18 @@ using System.Collections.Immutable;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Rewrites one table in its level without its garbage. Unlike a compaction, it needs disk space only for the live
-/// records of that table.
+/// A purge: rewrites one table without its garbage, and leaves the result in the same level. Unlike a compaction, it
+/// needs disk space only for the live records of that table.
 /// </summary>
 /// <param name="context">The engine's context.</param>
 /// <param name="view">The flushed state. The job disposes it.</param>
 /// <param name="table">The table.</param>
 /// <param name="level">Its level.</param>
-/// <param name="evacuated">The value files out of which it copies the table's values.</param>
+/// <param name="evacuated">
+/// The value files that are being garbage collected. The job copies the table's values from them to new files.
+/// </param>
 /// <param name="number">The new table's number. In level 0 it is greater than those of all existing files.</param>
-/// <param name="reserved">How many numbers it may use. All but the first are for further value files.</param>
+/// <param name="reserved">How many file numbers it may use. All but the first are for further value files.</param>
 internal sealed class PurgeJob(
     EngineContext context, ReadView view, TableFile table, int level, ImmutableArray<ulong> evacuated, ulong number,
     int reserved) : EngineJob
@@ -84,8 +86,9 @@ internal sealed class PurgeJob(
         return false;
     }
 
-    // In level 0 the new table becomes the newest one. It shares no key with the files that were newer, but its ranges
-    // would hide their records. So it takes copies of those: within one file a record wins over a range.
+    // Level 0 is ordered by file number, so there the new table becomes the newest. It shares no key with the files
+    // that were newer, but its range tombstones would now cover their records. This method copies those records into
+    // the new table, where they stay visible: a range tombstone never covers records of its own file.
     private void CopyCovered(MergingCursor newer, ref int range, ReadOnlySpan<byte> before)
     {
         KeyRanges ranges = Outputs.Ranges;

@@ -4,34 +4,37 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Decides when the engine reclaims the space of deleted and overwritten rows although no compaction is due. A pass
-/// surveys the store, flushes, purges tables, empties sparse value files, and repeats while the store shrinks. Value
-/// files with much garbage are also emptied outside a pass.
+/// Schedules garbage collection, which frees the space of deleted and overwritten rows when no compaction is due. A
+/// pass estimates the garbage by sampling (a survey, <see cref="SurveyJob"/>), flushes the memtable, and rewrites each
+/// table with enough garbage (a purge, <see cref="PurgeJob"/>). It then collects value files, which means copying their
+/// live values so that they can be deleted. The pass repeats while the store shrinks. Value files with much garbage are
+/// also collected outside a pass.
 /// </summary>
 internal sealed class Reclaimer(EngineOptions options)
 {
+    // A file is rewritten when 1/divisor of it is garbage. The less busy the engine is, the larger the divisor.
     private const int MinPart = 2;
     private const int LargeValuePart = 4;
     private const int IdlePart = 8;
     private const int MaxPart = 32;
     private const int SmallStoreFiles = 16;
-    private const int MaxLooksAfterPut = 32;
+    private const int MaxLooksAfterPut = 32; // A single put is enough for a pass after this many calls of Begin.
 
-    private readonly Queue<ulong> _victims = [];
+    private readonly Queue<ulong> _victims = []; // The numbers of the tables to purge.
     private readonly ValueCollector _values = new(options);
-    private Step _step; // Wait exactly while a survey is running.
+    private Step _step; // It is Step.Wait if and only if a survey is running.
     private LogIndex _flushThrough;
     private int _part = MaxPart;
-    private long _surveyedBytes;
+    private long _surveyedBytes; // The size on disk when the last survey started.
     private long _puts; // Since the last pass began.
-    private long _suspectedBytes;
+    private long _suspectedBytes; // An estimate of the garbage that those puts have left.
     private ulong _surveys;
-    private bool _isWanted = true; // An earlier run may have left garbage.
+    private bool _isWanted = true; // A pass is due. Initially true, because garbage survives a restart.
     private bool _isShortOfSpace;
     private bool _hasMergeFailed;
     private bool _hasCollectionFailed;
-    private bool _isCollecting; // The purge that was offered last empties value files.
-    private bool _isThorough;
+    private bool _isCollecting; // The purge that was returned last collects value files.
+    private bool _isThorough; // After a full compaction: large values are collected as in an idle store.
     private ValueErasure _erasure;
 
     private enum Step
@@ -56,20 +59,20 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <inheritdoc cref="ValueCollector.Avoid"/>
     public bool Avoid(ulong valueFile) => _values.Avoid(valueFile);
 
-    /// <summary>Rows were deleted, or a filter may drop more than before.</summary>
+    /// <summary>Records that rows were deleted, or that the compaction filter may drop more than before.</summary>
     public void NoteGarbage() => _isWanted = true;
 
-    /// <summary>A row was written, and may have replaced a larger one.</summary>
+    /// <summary>Records a put, which may have replaced a larger row.</summary>
     public void NotePut() => _puts++;
 
-    /// <summary>Requests that the next full compaction remove all dead values of the given class.</summary>
+    /// <summary>Requests that unreferenced values be erased from disk after the next full compaction.</summary>
     public void RequestErasure(ValueErasure erasure)
     {
         if (erasure > _erasure) { _erasure = erasure; }
         _values.ForgetDamage();
     }
 
-    /// <summary>A full compaction has ended. Large values are now collected as in an idle store.</summary>
+    /// <summary>Records the end of a full compaction, which lowers the threshold for collecting value files.</summary>
     public void NoteFullCompaction(TableSet tables)
     {
         bool erases = _erasure == ValueErasure.All || (_erasure == ValueErasure.Large && tables.HasLargeValues);
@@ -92,12 +95,13 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <param name="isShortOfSpace">True if the disk is nearly full.</param>
     public void Begin(long written, long stored, long records, bool isShortOfSpace)
     {
-        // Each put may have replaced an average row. It is counted again at every call, so even one leads to a pass.
+        // Assume that each put replaced a row of average size. Every call adds the same puts again, so that even a
+        // single put eventually triggers a pass.
         long replaced = Math.Max(stored / Math.Max(1, records), 1 + (options.MinGarbageBytes / MaxLooksAfterPut));
         _suspectedBytes += (long)Int128.Min(options.MinGarbageBytes, (Int128)_puts * replaced);
         _isWanted |= _puts > 0 && _suspectedBytes >= options.MinGarbageBytes && written < options.MemTableBytes;
 
-        // Under load, compactions by size drop garbage anyway, and a purge would duplicate their work.
+        // Under load, size-triggered compactions drop garbage anyway, and a purge would duplicate their work.
         bool isBusy = !isShortOfSpace && written >= options.MemTableBytes / 64;
         _part = isBusy ? (written >= options.MemTableBytes ? MinPart : 4)
             : isShortOfSpace || stored <= (long)SmallStoreFiles * options.FileBytes ? MaxPart : IdlePart;
@@ -106,7 +110,7 @@ internal sealed class Reclaimer(EngineOptions options)
         (_isShortOfSpace, _hasCollectionFailed) = (isShortOfSpace, false);
         if (_step == Step.Flush)
         {
-            // The flush may need the space that a purge would free.
+            // Stop waiting for the flush, which may need the space that a purge would free.
             (_step, _isWanted) = (Step.SurveyFiles, true);
         }
         else if (_step == Step.None && _isWanted)
@@ -136,7 +140,7 @@ internal sealed class Reclaimer(EngineOptions options)
             return false;
         }
 
-        // A purge relies on durable records only.
+        // Only flushed records may justify dropping older ones, so flush first and then survey again.
         if (job.SeesMemory && (job.FoundInMemory || job.Victims.Any()))
         {
             (_step, _flushThrough) = (Step.Flush, applied);
@@ -175,11 +179,12 @@ internal sealed class Reclaimer(EngineOptions options)
         return null;
     }
 
-    /// <summary>The same, but only for value files.</summary>
+    /// <summary>As <see cref="NextPurge"/>, but returns only purges that collect value files.</summary>
     public (TableFile Table, int Level, ImmutableArray<ulong> Evacuated)? NextCollection(
         TableSet tables, int part = MinPart)
     {
-        // The values of a stream tend to die soon by themselves, so it pays to wait longer for them.
+        // Bulk values, such as Kafka batches, are mostly deleted in the order of writing, so their files empty
+        // themselves. Other separated ("large") values are not, so they are collected sooner.
         if (tables.HasLargeValues) { part = Math.Max(part, _isThorough ? IdlePart : LargeValuePart); }
         if (_hasCollectionFailed || _values.Next(tables, part, LacksSpace) is not { } next)
         {

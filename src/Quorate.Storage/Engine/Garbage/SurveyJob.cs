@@ -2,11 +2,15 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Estimates from samples which tables hold enough garbage for a purge. It writes nothing.</summary>
+/// <summary>
+/// A survey: samples blocks to estimate which tables hold enough garbage to be worth a rewrite (a
+/// <see cref="PurgeJob"/>). It writes nothing. A small first sample finds the candidates, and a larger one measures
+/// each.
+/// </summary>
 /// <param name="context">The engine's context.</param>
-/// <param name="view">The sources to look at. The job disposes it.</param>
+/// <param name="view">The memtables and tables to sample. The job disposes it.</param>
 /// <param name="part">The threshold: at least 1/part of the bytes must be garbage.</param>
-/// <param name="seed">Chooses the samples.</param>
+/// <param name="seed">The seed for the random choice of blocks.</param>
 internal sealed class SurveyJob(EngineContext context, ReadView view, int part, ulong seed) : EngineJob
 {
     private const int MaxSamples = 256; // Blocks of the whole store, in the first sample.
@@ -62,12 +66,12 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int part, 
     {
         long weight = table.Bytes + table.ValueBytes;
 
-        // A table that compactions skip can be small, and only a purge removes its garbage.
+        // Compactions may leave such a table out (see UntouchedFiles), so it needs a purge even if it is small.
         long minBytes = context.Options.IsSkippable(table) ? Math.Min(MinBytes, 1 + (table.Bytes / 8)) : MinBytes;
         if (weight < minBytes) { return; }
 
-        // A purge writes only the table, whatever its values weigh. So the table's own bytes are the cost.
-        // Large values need more garbage than that, because their files return the space only when much is dead.
+        // A purge rewrites the table but not its separated values, so the table's own size is the cost. A table with
+        // large values needs more garbage, because a value file is collected only when much of it is unreferenced.
         long worthwhile = Math.Max(minBytes, Math.Max(table.Bytes, table.LevelBytes / 2) / part);
         long blockBytes = 1 + (table.Length / (long)Math.Max(1, table.Properties.DataBlocks));
         long stride = 1 + (total / Math.Clamp(context.Options.FileBytes / blockBytes, MinSamples, MaxSamples));
@@ -80,7 +84,8 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int part, 
         if (dead >= worthwhile) { _victims.Add((table.Info.Number, live)); }
     }
 
-    // The top of the index is in memory, so this finds a small deletion in a large store without a read.
+    // Estimates whether range tombstones cover enough of the table. It tests only the keys of the index root, which is
+    // in memory, so it can find a deletion that the first sample would miss.
     private static bool IsCutByRanges(TableFile table, KeyRanges hidden, long worthwhile, long weight)
     {
         if (!hidden.Overlaps(table.Info.Smallest, table.Info.End)) { return false; }

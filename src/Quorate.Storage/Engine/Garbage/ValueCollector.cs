@@ -3,27 +3,32 @@ using System.Collections.Immutable;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Chooses the value files whose live values are copied. A file is deleted only when no table points into it, and with
-/// random keys every table does. So a round takes several files, and purges their tables one by one.
+/// Chooses the value files (blob files) for garbage collection. A file is deleted only when no table points into it,
+/// and with random keys nearly every table does. Collection therefore works in rounds. A round chooses several files,
+/// and rewrites each table that points into them (a purge, <see cref="PurgeJob"/>), which copies the live values to new
+/// files. A value is dead if no table points to it.
 /// </summary>
 internal sealed class ValueCollector(EngineOptions options)
 {
-    private const int RoundPart = 8; // A round may copy an eighth of the live values before it frees anything.
+    private const int RoundPart = 8; // A round normally copies up to an eighth of the live values.
     private const int SmallPart = 4; // A file below a quarter of the target size is merged with others.
     private const int MaxGatheredFiles = 16; // One compaction may copy this many times the target size.
 
+    // The last arguments for which Next found no work.
     private (TableSet Tables, int Part, bool IsShortOfSpace)? _settled;
-    private ImmutableArray<ulong> _toErase = []; // Sorted.
+    private ImmutableArray<ulong> _toErase = []; // Sorted numbers of the files that MarkGarbage has marked.
 
     /// <summary>The sorted numbers of the files of the current round.</summary>
     public ImmutableArray<ulong> Files { get; private set; } = [];
 
-    /// <summary>The numbers of the files in which a job has met damage. No values are copied out of them.</summary>
+    /// <summary>
+    /// The numbers of the files in which a job has found corruption. No values are copied out of them.
+    /// </summary>
     public ImmutableSortedSet<ulong> Damaged { get; private set; } = [];
 
     /// <summary>
-    /// Returns the sorted numbers of the files whose values a compaction gathers. This bounds the number of files, and
-    /// that of the files that one table points into, which would otherwise grow with the store.
+    /// Returns the sorted numbers of the files whose values a compaction copies into new, larger files. This limits the
+    /// total number of value files and the number that one table points into. Both would otherwise grow with the store.
     /// </summary>
     public static ImmutableArray<ulong> GatheredBy(
         Compaction compaction, EngineOptions options, ImmutableSortedSet<ulong> damaged)
@@ -48,7 +53,8 @@ internal sealed class ValueCollector(EngineOptions options)
             bytes += use.Bytes;
         }
 
-        // A file waits until the smaller ones add half of its size, so that each value is copied only a few times.
+        // A file is included only if the smaller ones add up to half of its size, so that each value is copied only a
+        // few times.
         for (; chosen.Count > 0 && 3 * chosen[^1].Bytes > 2 * bytes; chosen.RemoveAt(chosen.Count - 1))
         {
             bytes -= chosen[^1].Bytes;
@@ -104,8 +110,8 @@ internal sealed class ValueCollector(EngineOptions options)
 
     private long RoundBytes(TableSet tables) => Math.Max(2L * options.FileBytes, tables.ValueBytes / RoundPart);
 
-    // A round grows until it pays for the rewriting of its tables, which may hold many small rows. Where space is
-    // short, it starts smaller and ends at the usual size.
+    // Chooses the files of a round. It doubles the round until the freed bytes justify rewriting the tables, which may
+    // hold many small rows. If disk space is low, it starts with a smaller round and stops at about the normal size.
     private ImmutableArray<ulong> Choose(TableSet tables, int part, bool isShortOfSpace)
     {
         long usual = RoundBytes(tables);

@@ -10,7 +10,9 @@ public static class EngineAudit
     /// <summary>The path of an engine's manifest.</summary>
     public static string ManifestOf(string directory) => EngineFiles.PathOf(directory, EngineFiles.Manifest);
 
-    /// <summary>Checks each file that the manifest names, as a start does or as a scrub does.</summary>
+    /// <summary>
+    /// Opens each file that the manifest lists, as a restart would, and optionally verifies all its checksums.
+    /// </summary>
     /// <param name="files">The file system.</param>
     /// <param name="directory">The engine's directory.</param>
     /// <param name="readsContent">True to verify every block and value.</param>

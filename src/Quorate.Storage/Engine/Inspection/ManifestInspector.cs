@@ -10,14 +10,15 @@ namespace Quorate.Storage.Engine;
 /// <param name="Records">The number of records, including tombstones.</param>
 /// <param name="Smallest">The inclusive lower bound.</param>
 /// <param name="End">
-/// The exclusive upper bound: the last key plus a zero byte, unless a deleted range or a split ends the table.
+/// The exclusive upper bound: the last key plus a zero byte, unless a range tombstone extends beyond that key or a
+/// shard split has narrowed the table.
 /// </param>
 public sealed record InspectedTable(
     int Level, string Name, long Length, ulong Records, ReadOnlyMemory<byte> Smallest, ReadOnlyMemory<byte> End);
 
 /// <summary>An edit of the manifest.</summary>
 /// <param name="Offset">The offset in the file.</param>
-/// <param name="Position">The last entry that the files contain after the edit; null if unchanged.</param>
+/// <param name="Position">The last Raft entry that the files contain after the edit; null if unchanged.</param>
 /// <param name="Removed">The names of the removed tables.</param>
 /// <param name="Added">The added tables.</param>
 public sealed record InspectedEdit(long Offset, LogPosition? Position, ImmutableArray<string> Removed, ImmutableArray<InspectedTable> Added);
@@ -29,7 +30,7 @@ public sealed record InspectedEdit(long Offset, LogPosition? Position, Immutable
 /// <param name="Edits">All edits that can be read, in order.</param>
 /// <param name="IsSealed">True if the last edit is known to have been durable.</param>
 /// <param name="TornBytes">The size of an unfinished edit at the end.</param>
-/// <param name="Position">The last entry in the files.</param>
+/// <param name="Position">The last Raft entry whose effects the files contain.</param>
 /// <param name="NextFile">The next file's number.</param>
 /// <param name="Tables">The files after the last edit before any damage.</param>
 /// <param name="Damage">The defects. It is empty if the manifest is valid.</param>

@@ -52,7 +52,7 @@ public sealed record InspectedRange(ReadOnlyMemory<byte> Lower, ReadOnlyMemory<b
 /// <param name="ValueBytes">Bytes of all values, including those in value files.</param>
 /// <param name="Smallest">First key.</param>
 /// <param name="Largest">Last key.</param>
-/// <param name="Deleted">The deleted ranges, which hide the records of older files.</param>
+/// <param name="Deleted">The range tombstones, which hide the records of older files.</param>
 /// <param name="Elsewhere">The value files that it points into.</param>
 /// <param name="Blocks">All readable blocks. An index block follows its children.</param>
 /// <param name="Damage">The defects. It is empty if the file is intact.</param>
@@ -188,7 +188,8 @@ public static class TableInspector
             if (_properties is null) { AddDamage(handle.Offset, "the properties are malformed"); }
         }
 
-        // Returns a verified block, or null if it is damaged. Index lists the index and data blocks, with their counts.
+        // Returns a verified block, or null if it is damaged. It adds filter and properties blocks to the report; the
+        // Index method adds the others, once it has counted their records.
         private Block? Read(BlockHandle handle, string kind, int depth)
         {
             int bytes = StoredBlock.BytesOf(_version, handle.Length);

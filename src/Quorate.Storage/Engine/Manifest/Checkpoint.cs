@@ -4,11 +4,12 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// A consistent set of files that stays on disk, despite compactions, until the owner's thread disposes the checkpoint.
+/// A consistent set of files that stays on disk, despite compactions, until the thread that owns the engine disposes
+/// the checkpoint.
 /// </summary>
 public abstract class EngineCheckpoint : IDisposable
 {
-    /// <summary>The last entry whose effects the files contain.</summary>
+    /// <summary>The last Raft entry whose effects the files contain.</summary>
     public abstract LogPosition Position { get; }
 
     /// <summary>Names (relative to the engine's directory) and lengths of the files.</summary>
@@ -32,9 +33,9 @@ public abstract class EngineCheckpoint : IDisposable
     /// after it.
     /// </param>
     /// <remarks>
-    /// A split calls this once for each half. The halves share the files that have keys of both until compactions
-    /// rewrite them, at the latest after <see cref="StorageEngine.RequestReclaim"/>. Keys with the same filter prefix
-    /// must be in the same half.
+    /// A shard split calls this once for each half. The halves share the files that have keys of both until compactions
+    /// rewrite them, at the latest after <see cref="StorageEngine.RequestReclaim"/>. Keys with the same Bloom filter
+    /// prefix must be in the same half.
     /// </remarks>
     /// <exception cref="DiskException">An I/O operation failed. The new directory is unusable.</exception>
     public abstract void LinkTo(string directory, ReadOnlySpan<byte> lower = default, ReadOnlySpan<byte> upper = default, LogPosition? at = null);
@@ -62,7 +63,9 @@ internal sealed class Checkpoint : EngineCheckpoint
         Files = [.. tables.Levels.SelectMany(static level => level).Concat<EngineFile>(tables.Values.Files).Select(static file => (file.Name, file.Length))];
         _whole = ManifestJob.WholeEdit(tables, nextFile, position);
         var buffer = new ByteWriter();
-        ManifestWriter.WriteWhole(buffer, generation: 1, _whole, cipher: null); // The receiver has its own keys.
+
+        // Unencrypted, because the receiver has other encryption keys.
+        ManifestWriter.WriteWhole(buffer, generation: 1, _whole, cipher: null);
         _manifest = buffer.ToArray();
     }
 

@@ -5,7 +5,9 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>One atomic change to the set of tables that forms the flushed state.</summary>
 /// <param name="NextFile">A number greater than that of every file.</param>
-/// <param name="Position">The last entry whose effects the files contain after the edit; null if unchanged.</param>
+/// <param name="Position">
+/// The last Raft entry whose effects the files contain after the edit; null if unchanged.
+/// </param>
 /// <param name="Removed">The numbers of the removed tables.</param>
 /// <param name="Added">The added tables, with their levels.</param>
 internal sealed record ManifestEdit(

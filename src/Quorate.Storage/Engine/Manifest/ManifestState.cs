@@ -41,7 +41,7 @@ internal sealed class ManifestState
         return null;
     }
 
-    // Returns a defect if a table's bounds are empty or two tables overlap in a level below 0; otherwise null.
+    // Returns a defect if a table's bounds are empty or two tables overlap in a level other than 0; otherwise null.
     public string? CheckLevels()
     {
         for (int level = 1; level < TableSet.LevelCount; level++)
@@ -74,7 +74,10 @@ internal sealed class ManifestState
 /// <param name="Generation">The generation in the header.</param>
 /// <param name="End">The offset for the next edit.</param>
 /// <param name="TornBytes">The size of an unfinished edit at that offset, or 0.</param>
-/// <param name="IsSealed">True if a seal follows the last edit, which proves that the edit was synced.</param>
+/// <param name="IsSealed">
+/// True if a seal follows the last edit. A seal is an empty record written after the fsync, so it proves that the edit
+/// is durable.
+/// </param>
 internal sealed record ManifestContent(ManifestState State, ulong Generation, long End, long TornBytes, bool IsSealed)
 {
     private const int MaxBytes = 1024 * 1024 * 1024; // Far above the size at which a manifest is rewritten.
@@ -134,7 +137,7 @@ internal sealed record ManifestContent(ManifestState State, ulong Generation, lo
             end += ManifestFormat.PagesFor(stored.Length);
         }
 
-        // A manifest gets its name only when its first edit is durable.
+        // A manifest is renamed into place only after its first edit is durable, so that edit cannot be torn.
         if (end == ManifestFormat.PageBytes) { throw new CorruptFileException(path, end, "the first edit does not read back as written"); }
         if (state.CheckLevels() is { } overlap) { throw new CorruptFileException(path, last, overlap); }
 

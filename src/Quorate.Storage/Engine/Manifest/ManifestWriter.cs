@@ -12,7 +12,9 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
     private ulong _generation;
     private long _end; // The offset for the next edit, a multiple of the page size. All before it is durable.
     private bool _mustReplace = true; // False only while the file is known to hold every edit so far.
-    private long _firstEnd; // The size when the file was opened or rewritten. It doubles before the next rewrite.
+
+    // The size after the last open or rewrite. A rewrite for size waits until the file is twice as large.
+    private long _firstEnd;
 
     public long Bytes => _end;
 
@@ -56,7 +58,7 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
         _mustReplace = false;
     }
 
-    // An edit is left out, so the next one must write a whole manifest.
+    // Records that an edit was applied in memory only, so the next Append must rewrite the whole manifest.
     public void Skip() => _mustReplace = true;
 
     // Frees the buffer. No job may be using the writer.
@@ -97,7 +99,8 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
         _mustReplace = false;
     }
 
-    // The seal is not synced, and the next edit overwrites it. It lets recovery detect later damage to the last edit.
+    // A seal is an empty record that marks the preceding edit as durable. It is not synced, and the next edit
+    // overwrites it. It lets recovery detect later damage to the last edit.
     private void WriteSeal(IFile file)
     {
         Encode(edit: null);

@@ -18,6 +18,7 @@ namespace Quorate.Storage.Engine;
 /// </remarks>
 internal sealed unsafe class MemIndex
 {
+    // A slot of a page has a node, a child page (except in a leaf), and a "head": the eight key bytes described above.
     private const int Slots = 32;
     private const int LineBytes = 64;
 
@@ -39,7 +40,9 @@ internal sealed unsafe class MemIndex
     /// <summary>How often the writer has descended the tree, for one node or for a group.</summary>
     public long Descents { get; private set; }
 
-    /// <summary>Returns the last node before a version of a key, unless the writer interferes. Any thread.</summary>
+    /// <summary>
+    /// Returns the last node before a version of a key. Thread-safe, but a concurrent write can make the result wrong.
+    /// </summary>
     public byte* Find(ReadOnlySpan<byte> key, ulong sequence)
     {
         int reads = 0;
@@ -51,7 +54,7 @@ internal sealed unsafe class MemIndex
         }
     }
 
-    /// <summary>Returns the last node, unless the writer interferes. Any thread.</summary>
+    /// <summary>Returns the last node. Thread-safe, but a concurrent write can make the result wrong.</summary>
     public byte* FindLast()
     {
         var page = (Page*)Published.Read(ref _root);
@@ -59,7 +62,7 @@ internal sealed unsafe class MemIndex
         return Published.Read(Nodes(page) + Published.Read(&page->Count) - 1);
     }
 
-    /// <summary>Links a few complete nodes into the list and adds them here, oldest first.</summary>
+    /// <summary>Links a group of initialized nodes into the list and adds them to the tree, oldest first.</summary>
     /// <remarks>
     /// The nodes descend together, level by level, so that their cache misses overlap. The tree becomes the same as if
     /// they came one by one: a node whose path needs a split, or whose leaf was split meanwhile, descends again alone.
@@ -94,7 +97,8 @@ internal sealed unsafe class MemIndex
         KeyReads += reads;
     }
 
-    // Also prefetches each node's neighbors in the list. Returns how many keys it has read.
+    // Finds the leaf for each node, and prefetches the node's future neighbors in the list. Returns how many keys it
+    // has read.
     private int FindLeaves(ReadOnlySpan<nint> nodes, Span<Target> targets)
     {
         Descents++;
@@ -112,7 +116,7 @@ internal sealed unsafe class MemIndex
                 targets[i].Reached = (Page*)Children(page)[slot];
             }
 
-            // A prefetch waits for its address translation, so only prefetches in a tight loop overlap.
+            // A prefetch stalls on a TLB miss, so the prefetches are issued in a tight loop where those misses overlap.
             for (int i = 0; i < targets.Length; i++) { Prefetch((byte*)targets[i].Reached, BytesOf(level - 1)); }
         }
 
@@ -195,7 +199,7 @@ internal sealed unsafe class MemIndex
         }
     }
 
-    // Returns the last slot whose node is before the version. The first one always is.
+    // Returns the last slot whose node sorts before this version of the key. The first one always is.
     private static int Search(Page* page, ReadOnlySpan<byte> key, ulong sequence, ref int reads)
     {
         unchecked
@@ -277,7 +281,8 @@ internal sealed unsafe class MemIndex
         }
     }
 
-    // A smaller range may have a longer prefix. Reading all keys again pays only if many heads are equal.
+    // After a split, the keys of a page may share a longer prefix. Recomputing the heads reads every key, so it is done
+    // only if many heads are equal.
     private static void Narrow(Page* page, byte* bound)
     {
         int ties = 0;
@@ -331,7 +336,8 @@ internal sealed unsafe class MemIndex
         return page;
     }
 
-    // The heads, the nodes and, except in a leaf, the children follow it. A child's range begins with its slot's node.
+    // The header of a page. Arrays of heads, nodes and (except in a leaf) children follow it in memory. A child's range
+    // begins with its slot's node.
     private struct Page
     {
         public int Count;

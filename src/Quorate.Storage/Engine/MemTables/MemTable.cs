@@ -11,25 +11,25 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 /// <remarks>
 /// A node (header | key | value) is complete before its pointer is published. It never moves, and only its link
-/// changes, so a reader sees a whole node or none. Readers ignore versions above their own sequence number.
-/// If the writer knew older versions, a pointer to the oldest of them precedes the header, so that a scan passes all
-/// versions of a hot key in one step.
-/// In a large store most lookups find nothing here, which costs several CPU cache misses in the index. A Bloom filter
-/// of key prefixes therefore comes first. It keeps all bits of a prefix in one word, so it costs one miss (Putze,
-/// Sanders, Singler, "Cache-, hash- and space-efficient Bloom filters", 2007).
+/// changes, so a reader sees a whole node or none. Readers ignore versions above their own sequence number. If
+/// <see cref="RecentNodes"/> had an older version of the key, a pointer to the oldest known version precedes the
+/// header, so that a scan skips the versions of a hot key in one step. In a large store most lookups find nothing here,
+/// which costs several CPU cache misses in the index. A Bloom filter of key prefixes therefore comes first. It keeps
+/// all bits of a prefix in one word, so it costs one miss (Putze, Sanders, Singler, "Cache-, hash- and space-efficient
+/// Bloom filters", 2007).
 /// </remarks>
 internal sealed unsafe class MemTable : Shared
 {
-    private const int MaxSteps = 64; // Along the list, from a node that the index has returned.
-    private const int MaxStaged = 16; // Their index leaves fit into the L1 cache.
-    private const int FirstSlabBytes = 1024; // A node may have thousands of empty memtables.
+    private const int MaxSteps = 64; // Locate walks this many list nodes before it searches the index again.
+    private const int MaxStaged = 16; // Records that are indexed as a group. Their leaves fit into the L1 cache.
+    private const int FirstSlabBytes = 1024; // A server may have thousands of empty memtables.
     private const int LargestSlabBytes = 1024 * 1024;
     private const int MinWords = 8;
     private const int FilterGrowth = 4;
     private const int KeysPerWord = 8; // The filter grows at this load, at which 5 % are false positives.
     private const int MinRecentSlots = 16;
     private const int MaxRecentSlots = 128 * 1024;
-    private const int RecordsPerSearch = 16; // With fewer of the writer's searches, RecentNodes would not pay.
+    private const int RecordsPerSearch = 16; // RecentNodes is used above one search by the writer per 16 records.
 
     private readonly List<nint> _slabs = [];
     private readonly nint[] _staged = new nint[MaxStaged]; // Complete nodes that are not in the list yet.
@@ -43,11 +43,11 @@ internal sealed unsafe class MemTable : Shared
     private ulong[] _filter; // A reader may keep using a replaced filter, which has all keys that it can see.
     private DeletedRanges? _deleted;
     private volatile RecentNodes? _recent;
-    private long _earlierSearches; // Those before _recent was last replaced.
+    private long _earlierSearches; // The value of Searches when _recent was last replaced.
 
     /// <param name="prefixLength">Selects the key prefix for the Bloom filter; null for no filter.</param>
     /// <param name="expected">
-    /// The expected number of records. It sizes the filter, whose growth takes milliseconds.
+    /// The expected number of records. It sizes the Bloom filter in advance, because growing it takes milliseconds.
     /// </param>
     public MemTable(FilterPrefixLength? prefixLength = null, int expected = 0)
     {
@@ -79,7 +79,7 @@ internal sealed unsafe class MemTable : Shared
     // How often the writer has had to search the index for a key that is here.
     public long Searches { get; private set; }
 
-    // How often a scan has had to search for the end of a key's versions. Threads do not synchronize for it.
+    // How often a scan has had to search for the end of a key's versions. Concurrent updates may be lost.
     public long VersionSearches { get; private set; }
 
     // True if the filter is larger than an empty memtable needs.
@@ -116,8 +116,8 @@ internal sealed unsafe class MemTable : Shared
         LinkStaged();
     }
 
-    // As Add, but reads may miss the record, and Bytes its share of the index, until LinkStaged.
-    // The tail is appended to the value.
+    // As Add, but it defers indexing. Until LinkStaged, searches may miss the record, and Bytes omits its index pages.
+    // The stored value is the concatenation of value and tail.
     public void Stage(
         ulong sequence, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isTombstone,
         ReadOnlySpan<byte> tail = default)
@@ -154,9 +154,9 @@ internal sealed unsafe class MemTable : Shared
         _index.Add(nodes);
     }
 
-    // Writes a tombstone for each live key of this memtable in the range, and stores the range to hide older sources. A
-    // range therefore applies only to keys that have no visible version here. Returns the number of tombstones and
-    // earlier ranges that it skipped.
+    // Writes a tombstone for each live key of this memtable in the range, and stores the range as a range tombstone for
+    // older memtables and tables. A range therefore applies only to keys that have no visible version here. Returns the
+    // number of tombstones and earlier ranges that it skipped.
     public int DeleteRange(ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         LinkStaged();
@@ -200,7 +200,7 @@ internal sealed unsafe class MemTable : Shared
         return range != null && Compaction.StartsAtOrBefore(Key(range), prefix);
     }
 
-    // True if such a range overlaps the bounds. An empty upper bound means no bound.
+    // True if a range deleted as of the sequence number overlaps the bounds. An empty upper bound means no bound.
     public bool HasRangesWithin(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong sequence)
     {
         if (_deleted is not { } deleted || !deleted.Hull.Overlaps(lower, upper)) { return false; }
@@ -208,7 +208,7 @@ internal sealed unsafe class MemTable : Shared
         return range != null && (upper.IsEmpty || Key(range).SequenceCompareTo(upper) < 0);
     }
 
-    // True if such a range contains the key.
+    // True if a range deleted as of the sequence number contains the key.
     public bool IsInRange(ReadOnlySpan<byte> key, ulong sequence) =>
         _deleted is { } deleted && deleted.Hull.Contains(key) && RangeOf(key, sequence, out _, out _) != null;
 
@@ -274,7 +274,7 @@ internal sealed unsafe class MemTable : Shared
         return node;
     }
 
-    // The same without a search; null means that only a search can tell. It finds staged records too.
+    // As Find, but it looks only in RecentNodes, so null means unknown. It finds staged records too.
     public byte* FindRecent(ReadOnlySpan<byte> key, ulong sequence) =>
         _recent is { } recent ? RecentNodes.Find(recent.SlotOf(key), key, sequence) : null;
 
@@ -307,7 +307,7 @@ internal sealed unsafe class MemTable : Shared
         ReadOnlySpan<byte> key = Key(node);
         byte* next = Next(Oldest(node));
 
-        // Neighbors in the list lie far apart in memory, so the one after the next is requested early.
+        // Neighbors in the list lie far apart in memory, so prefetch the one after the next.
         if (Sse.IsSupported && next != null) { Sse.Prefetch0(Next(next)); }
         for (int steps = 0; next != null && Key(next).SequenceEqual(key); steps++)
         {
@@ -336,7 +336,7 @@ internal sealed unsafe class MemTable : Shared
     // Three bits, which the low bits of the hash choose; the high ones choose the word.
     private static ulong BitsOf(ulong hash) => unchecked((1UL << (int)(hash & 63)) | (1UL << (int)((hash >> 6) & 63)) | (1UL << (int)((hash >> 12) & 63)));
 
-    // The cache begins, and grows, when the writer often has to search for rows that it has written.
+    // Creates or grows the RecentNodes cache when the writer often searches for rows that it has written.
     private void NoteSearch(byte* node)
     {
         if ((++Searches - _earlierSearches) * RecordsPerSearch > Count)
@@ -381,7 +381,7 @@ internal sealed unsafe class MemTable : Shared
 
     private ulong HashOf(byte* node) => BloomFilter.Hash(EngineFiles.FilterPrefix(_prefixLength!, Key(node)));
 
-    // The last version of the node's key that can be reached without a step; perhaps the node itself.
+    // Follows the node's pointer to its oldest known version. Returns the node itself if it has no such pointer.
     private static byte* Oldest(byte* node) => ((Header*)node)->KeyWord < 0 ? (byte*)((nint*)node)[-1] : node;
 
     private static byte* Next(byte* node) => Published.Read(&((Header*)node)->Next);
@@ -400,7 +400,8 @@ internal sealed unsafe class MemTable : Shared
         return node == _head ? null : node;
     }
 
-    // Returns the nodes around a version of a key. The list decides, since the writer may be changing the index.
+    // Returns the nodes around a version of a key. The index is only a hint, because the writer may be changing it, so
+    // the result is verified against the list.
     private byte* Locate(ReadOnlySpan<byte> key, ulong sequence, out byte* next)
     {
         while (true)

@@ -3,16 +3,18 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Remembers where cursors had to skip many deleted rows, so that later cursors skip each such run with one seek. It
-/// lives in memory only and changes no answer. Only the owner changes it; readers report what they found.
+/// Remembers dead runs: key ranges without a live row, in which a cursor had to step over many tombstones. Later
+/// cursors skip each run with one seek. The index is in memory only, and does not affect results. Only the owner (the
+/// engine's writer thread) changes <see cref="Runs"/>. Readers on other threads queue reports of the runs that they
+/// find.
 /// </summary>
 /// <param name="ownerSequence">The sequence number of the owner's last write.</param>
 internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
 {
-    /// <summary>A shorter run costs less to walk than to remember.</summary>
+    /// <summary>The minimum number of deleted rows in a run. Shorter runs are cheaper to scan.</summary>
     public const int MinSkips = 16;
 
-    private const long MaxBytes = 2 * 1024 * 1024; // Of the runs, and again of the reports.
+    private const long MaxBytes = 2 * 1024 * 1024; // The memory limit of the runs, and separately of the reports.
     private const int MaxCheckSteps = 10_000; // About a millisecond.
     private const int MaxUnusedPeriods = 6;
 
@@ -27,22 +29,24 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
     /// <summary>The runs as of the owner's last write.</summary>
     public DeadRuns? Runs { get; private set; }
 
-    /// <summary>Steps over deleted rows so far. Threads do not synchronize for it, so it may miss some.</summary>
+    /// <summary>The number of steps over deleted rows so far. Concurrent updates may be lost.</summary>
     public long Skips { get; private set; }
 
-    /// <summary>Counts steps over deleted rows. Any thread.</summary>
+    /// <summary>Counts steps over deleted rows. Any thread may call it.</summary>
     public void Skipped(int steps) => Skips += steps;
 
-    /// <summary>Records that a cursor has used the runs. Any thread.</summary>
+    /// <summary>Records that a cursor has used the runs. Any thread may call it.</summary>
     public void Used() => _unusedPeriods = 0;
 
-    /// <summary>Forgets runs that no cursor has used for several calls, because each put has to look at them.</summary>
+    /// <summary>
+    /// Called periodically. Drops all runs if none was used for several periods, because they slow down each put.
+    /// </summary>
     public void Age()
     {
         if (Runs is not null && ++_unusedPeriods > MaxUnusedPeriods) { Runs = null; }
     }
 
-    /// <summary>The owner writes a row: the run that contains its key becomes two.</summary>
+    /// <summary>Records a put by the owner, which splits the run that contains the key.</summary>
     public void Written(ReadOnlySpan<byte> key)
     {
         if (Runs is null || DeadRuns.Find(Runs, key, out _, out _) is not { Run: var run }) { return; }
@@ -74,8 +78,8 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
     }
 
     /// <summary>
-    /// Returns the runs that a reader may skip. Views of one publish share their reports at once, because the owner of
-    /// an idle store seldom takes them. Any thread.
+    /// Returns the runs that a reader may skip. Read views with the same sequence number use each other's reports
+    /// immediately, because the owner of an idle store seldom calls <see cref="TakeReports"/>. Thread-safe.
     /// </summary>
     public DeadRuns? RunsFor(DeadRunHints reader, ulong sequence) =>
         _reported is { } reported && reported.Sequence == sequence && !reader.IsOwner ? reported.Runs : reader.Runs;
@@ -99,7 +103,7 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
         }
     }
 
-    // The caller holds the gate. If the reports are full, the next reader reports the run again.
+    // The caller holds _gate. If the reports are full, the next reader reports the run again.
     private bool Report(KeyRange run, ulong sequence)
     {
         if (_reportBytes >= MaxBytes) { return false; }
@@ -150,7 +154,7 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
         if (EndOfRun(run.Lower).SequenceCompareTo(run.Upper) < 0) { Insert(run); }
     }
 
-    // Puts split runs into fragments that no cursor needs, so a full index is cleared.
+    // Writes break runs into small fragments that are of little use, so the index is cleared when it is full.
     private void Insert(KeyRange run)
     {
         Runs = DeadRuns.With(Runs, run, _random.Next());

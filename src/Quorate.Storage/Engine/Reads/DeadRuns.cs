@@ -1,8 +1,8 @@
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Disjoint key ranges in which every row is deleted. The treap is immutable, so a view keeps the tree of its publish
-/// while the owner continues to write. Null is the empty tree.
+/// Disjoint key ranges in which every row is deleted. The treap is immutable, so a read view keeps the version that
+/// matches its snapshot while the engine continues to write. Null is the empty tree.
 /// </summary>
 internal sealed class DeadRuns(KeyRange run, ulong priority, DeadRuns? left, DeadRuns? right)
 {
@@ -87,7 +87,10 @@ internal sealed class DeadRuns(KeyRange run, ulong priority, DeadRuns? left, Dea
         low == _left && high == _right ? this : new(Run, _priority, low, high);
 }
 
-/// <summary>A source without records that hides the dead runs, as a newer source hides the ranges it deleted.</summary>
+/// <summary>
+/// An input of a <see cref="MergingCursor"/> that has no records, and presents the known deleted key ranges as range
+/// tombstones, so that the other inputs seek past them.
+/// </summary>
 internal sealed class DeadRunCursor(DeadRuns runs) : SourceCursor
 {
     private bool _isBetween; // The last key lay between these two runs, and the next key probably does too.

@@ -3,11 +3,13 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Merges several sources into one. For each key it returns the record of the newest source, unless a deleted range of
-/// a newer source hides that record.
+/// Merges several sources (memtables and sorted runs) into one. For each key it returns the record of the newest
+/// source, unless a range tombstone of a newer source hides that record.
 /// </summary>
-/// <param name="sources">The newest first.</param>
-/// <param name="showsHidden">True if the caller skips what ranges hide, with <see cref="TrySkipDeleted"/>.</param>
+/// <param name="sources">The sources, newest first.</param>
+/// <param name="showsHidden">
+/// True to stop at hidden records too. The caller then skips them with <see cref="TrySkipDeleted"/>.
+/// </param>
 internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = false) : SourceCursor
 {
     // The newest source with deleted ranges, or -1.
@@ -143,8 +145,9 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
         return _key.Written;
     }
 
-    // Ascending keys, as of a queue, give one source many records in a row. The others need no comparison meanwhile.
-    // Returns false, and does not move, if another source has the current key.
+    // The fast path of Next. With ascending keys, as in a queue, one source supplies many consecutive records, and each
+    // is compared only with the second smallest source. Returns false, and does not move, if another source has the
+    // current key.
     private bool TryNextAlone()
     {
         SourceCursor current = sources[_current];

@@ -4,12 +4,14 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Looks up single keys, newest source first, and rules out files by key range and Bloom filter. One thread uses it at
-/// a time, and it reuses its buffers.
+/// Looks up single keys in the memtables and then the tables, newest first, and rules out files by key range and Bloom
+/// filter. One thread uses it at a time, and it reuses its buffers.
 /// </summary>
 /// <remarks>
 /// A returned value points into its block, which the reader holds until <see cref="Release"/>. Once it holds the
-/// maximum number of blocks it copies values instead, which bounds the memory pinned outside the cache.
+/// maximum number of blocks it copies values instead, which bounds the memory pinned outside the cache. A separated
+/// value is stored in a value file (a blob file). Its head is its length and the leading bytes, if any, that the table
+/// keeps. For any other value, the head is the whole value.
 /// </remarks>
 internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool isOwner = false)
 {
@@ -27,8 +29,10 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
     private TableFile? _separatedIn; // The table of the last record found, if its value is separated and not read yet.
     private ValuePointer _pointer;
     private readonly ByteWriter _headKey = new(); // The key of the last lookup, if it returned only a head.
-    private (ReadState? State, ulong Sequence) _headOf; // What that lookup read from.
-    private int _demand = MaxDemand; // Above 0 while callers ask for at least a quarter of the separated values.
+    private (ReadState? State, ulong Sequence) _headOf; // The snapshot that this lookup used.
+
+    // Positive while callers read over a quarter of the separated values that they find. It enables value prefetching.
+    private int _demand = MaxDemand;
     private readonly ulong[] _prefetched = new ulong[MaxPrefetched]; // The hashes of keys that were prefetched.
     private int _prefetchedCount;
 
@@ -150,8 +154,8 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
         return TryWalkToFirst(store, prefix, from, out key, out head);
     }
 
-    // Asks the disk for the block of the newest source that may have the prefix. Callers look up either a whole key or
-    // the newest version of one, so that source nearly always has the answer.
+    // Starts an asynchronous read of the block in the newest run that may have the prefix. Callers look up either a
+    // whole key or the newest version of one, so that run nearly always has the answer.
     public unsafe void PrefetchFor(ReadState state, ulong sequence, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from)
     {
         ulong hash = BloomFilter.Hash(prefix);
@@ -215,8 +219,8 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
         return false;
     }
 
-    // Where a range was deleted, each source's first key may be one that a newer source hides. A cursor also skips
-    // dead runs.
+    // The slow path, for prefixes with range tombstones or many point tombstones. The first key of a memtable or run
+    // may be deleted by a newer range, which a cursor handles. A cursor also skips ranges known to be deleted.
     private bool TryWalkToFirst(
         IStoreReader store, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from,
         out ReadOnlySpan<byte> key, out ValueHead head)

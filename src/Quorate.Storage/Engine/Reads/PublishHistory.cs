@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// The sequence numbers of the last publishes. Sequence numbers differ between replicas, so readers name a moment by
-/// its log entry. Thread-safe.
+/// Maps recent applied Raft indexes to the engine's sequence numbers. It has an item for each
+/// <see cref="StorageEngine.Publish"/> that made new writes visible. Sequence numbers differ between replicas, so
+/// readers identify a point in time by its log index. Thread-safe.
 /// </summary>
 internal sealed class PublishHistory
 {
@@ -24,7 +25,8 @@ internal sealed class PublishHistory
     }
 
     // Returns a sequence number that all writes of later entries exceed, or null if the history is too short. A publish
-    // can include the first steps of the next entry, so the entry's own publish cannot be used.
+    // at one index can include the first writes of the next entry, so this uses the last publish before the given
+    // index.
     public ulong? SequenceBefore(LogIndex entry)
     {
         using (Exclusive.Enter(_gate))

@@ -1,8 +1,10 @@
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// The notes of <see cref="Core.IReadView.KeepNotes"/>, and the last flushed write to each of their ranges. Flushes and
-/// readers do all the work, so a write costs nothing more. Thread-safe.
+/// Caches a 128-bit value (a note) for each key range, until that range is written. Backups store range hashes here
+/// through <see cref="Core.IReadView.KeepNotes"/>, to avoid reading unchanged ranges again. Flushes record the last
+/// write to each range, and readers search the memtables for later ones, so the write path does no extra work.
+/// Thread-safe.
 /// </summary>
 internal sealed class RangeNotes
 {
@@ -11,7 +13,8 @@ internal sealed class RangeNotes
     private UInt128[] _notes = [];
     private ulong _notedAt;
 
-    // A flush fills the result, and passes it to EndFlush before any view can lack its memtable.
+    // A flush records its writes in the result. It must call EndFlush before its memtable leaves the engine's read
+    // state.
     public LastWrites BeginFlush()
     {
         using (Exclusive.Enter(_gate)) { return new(_flushed.Lowers); }
@@ -33,7 +36,8 @@ internal sealed class RangeNotes
         }
     }
 
-    // Each write that the view shows is in one of its memtables, or was flushed before the view was opened.
+    // Returns the note of exactly this range, or null if there is none or the range may have been written since. Each
+    // write that the view shows is in one of its memtables, or was flushed before the view was opened.
     public UInt128? Find(ReadState state, ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         UInt128 note;

@@ -1,6 +1,6 @@
 namespace Quorate.Storage.Engine;
 
-/// <summary>Counts the reads of engines that share one thread. A server has none.</summary>
+/// <summary>Counts the rows that engines read, for tests. It is not thread-safe.</summary>
 internal sealed class ReadCounter
 {
     /// <summary>The lookups of keys, the moves of cursors, and the deleted rows that cursors have skipped.</summary>

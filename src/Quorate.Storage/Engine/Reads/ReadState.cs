@@ -31,8 +31,8 @@ internal sealed class ReadState : Shared
 
     public TableSet Tables { get; }
 
-    // Opens a cursor as of a sequence number. It also stops at deleted and hidden rows, and is correct only within the
-    // bounds.
+    // Opens a cursor as of a sequence number. It also stops at tombstones and at rows covered by range tombstones,
+    // which the caller must skip. It may ignore range tombstones outside the bounds.
     public MergingCursor OpenCursor(
         ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, DeadRuns? dead,
         BlockUse use = BlockUse.Scan, Action<byte[]>? skipped = null)
@@ -95,7 +95,10 @@ internal sealed class ReadState : Shared
     }
 }
 
-/// <summary>The data as of a publish. Holds its state until it is disposed.</summary>
+/// <summary>
+/// A snapshot of the data as of one <see cref="StorageEngine.Publish"/>. It pins its memtables and tables until it is
+/// disposed.
+/// </summary>
 internal sealed class ReadView(PointReaders readers) : IReadView
 {
     private PointReader? _reader;
@@ -152,7 +155,8 @@ internal sealed class ReadView(PointReaders readers) : IReadView
     public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
         new StoreCursor(State, _sequence, lower, upper, _dead, readers.Counter);
 
-    // A cursor that skips damaged blocks must not report dead runs, because those blocks may hold live rows.
+    // A cursor that skips damaged blocks must not report key ranges as deleted to the DeadRunIndex, because those
+    // blocks may hold live rows.
     public ICursor OpenScan(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, Action<byte[]>? skipped) =>
         new StoreCursor(
             State, _sequence, lower, upper, skipped is null ? _dead : default, readers.Counter, BlockUse.Sample,
@@ -170,7 +174,8 @@ internal sealed class ReadView(PointReaders readers) : IReadView
     public UInt128? FindNote(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
         readers.Notes.Find(State, _sequence, lower, upper);
 
-    // Files have no sequence numbers, so the memtables must have all writes since that entry.
+    // Returns false only if the range certainly was not written after the log entry. Files have no sequence numbers, so
+    // that can be known only while the memtables still have all writes since that entry.
     public bool MayHaveWritten(LogIndex after, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         if (after >= AppliedIndex) { return after > AppliedIndex; }

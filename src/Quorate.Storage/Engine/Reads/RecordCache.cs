@@ -7,14 +7,14 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// A row cache of small records, indexed by whole key. A hit takes a tenth of the time of a lookup through memtables
-/// and tables. Readers fill it on any thread. The owner marks the keys that it writes, and sizes the cache by its
-/// misses.
+/// and tables. Readers fill it on any thread. The owner (the engine's writer thread) invalidates the keys that it
+/// writes, and sizes the cache by its misses.
 /// </summary>
 /// <remarks>
-/// Keys hash to marks, each of which holds the sequence number of its last write. A record is valid only if it was read
-/// at or after that write, and only for views that have seen the write. A view therefore never gets a newer or older
-/// value than its own, and the owner needs no lock. Records are appended to a ring buffer that overwrites the oldest,
-/// so nothing is allocated or moved.
+/// Each key hashes to a mark: an array element with the sequence number of the last write to any key with that hash. A
+/// record is valid only if it was read at or after that write, and only for views that have seen the write. A view
+/// therefore never gets a newer or older value than its own, and the owner needs no lock. Records are appended to a
+/// ring buffer that overwrites the oldest, so nothing is allocated or moved.
 /// </remarks>
 internal sealed class RecordCache
 {
@@ -24,15 +24,17 @@ internal sealed class RecordCache
     private const int LineBytes = 64; // A CPU cache line.
     private const int Ways = 8;       // Slots per bucket, which fill one cache line.
 
-    // Ring bytes per slot. The slots outnumber the records about two to one, so overwritten records are remembered for
-    // a while.
+    // Ring bytes per slot. The slots outnumber the records about two to one, so a slot outlives its record in the ring.
+    // That reveals the misses that a larger ring would avoid.
     private const int BytesPerSlot = 64;
     private const int BytesPerMark = 256; // Ring bytes per mark. The marks should stay in the CPU cache.
     private const int StartBytes = 4; // The leading bytes of a key, which identify the type of row.
 
     private readonly Part[] _parts = new Part[PartCount];
     private readonly ulong[] _written; // By mark: the sequence number of the last write.
-    private readonly ulong[] _deleted = new ulong[256]; // By key start: the sequence number of the last range deletion.
+
+    // By a hash of a key's first bytes: the sequence number of the last range deletion.
+    private readonly ulong[] _deleted = new ulong[256];
     private ulong _since; // Older views and records are not served.
 
     /// <param name="bytes">The capacity for records, a power of two. Slots and marks take a sixth more.</param>
@@ -63,7 +65,8 @@ internal sealed class RecordCache
     public void Written(ulong hash, ulong sequence) => _written[MarkOf(hash)] = sequence;
 
     /// <summary>
-    /// Invalidates all keys that start like those of a deleted range, or all keys if its bounds start differently.
+    /// Invalidates a deleted range. If its bounds share their first four bytes, this affects the keys whose first bytes
+    /// hash alike. Otherwise it affects all keys.
     /// </summary>
     public void WrittenRange(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong sequence)
     {
@@ -98,7 +101,7 @@ internal sealed class RecordCache
     }
 
     /// <summary>
-    /// Adds a record that a view has read, unless it is too large or was overwritten since the view's publish.
+    /// Adds a record that a view has read, unless it is too large or was overwritten since the view's snapshot.
     /// </summary>
     public void Add(ulong hash, ulong sequence, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
@@ -141,7 +144,7 @@ internal sealed class RecordCache
         if (Sse.IsSupported) { Sse.Prefetch0(Unsafe.AsPointer(ref at)); }
     }
 
-    // A shorter key cannot lie in a range that is recorded by its start.
+    // Returns the key's index in _deleted. A shorter key cannot lie in a range that is recorded there.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int StartOf(ReadOnlySpan<byte> key) => key.Length < StartBytes ? 0 : key[0] ^ key[StartBytes - 1];
 
@@ -162,7 +165,9 @@ internal sealed class RecordCache
 
         private readonly byte[] _ring = ByteArrays.AllocateUninitialized(bytes); // Unwritten pages take no memory.
         private readonly ulong[] _slots = new ulong[bytes / BytesPerSlot];
-        private readonly ulong[] _lastReads = new ulong[4 * SectorsPerLap]; // By sector: no record there is newer.
+
+        // For each 16th of the last four laps: an upper bound on the ReadAt of its records.
+        private readonly ulong[] _lastReads = new ulong[4 * SectorsPerLap];
         private long _end = 8; // The position of the next record. 0 means an empty slot.
         private int _lookups;
         private int _avoidable;

@@ -12,7 +12,7 @@ public static class RowSampler
 
     /// <summary>
     /// Reports sampled keys, each with the bytes that it represents. Overwritten rows count until a compaction drops
-    /// them, and deleted ranges do not count. It reads files, so it belongs in a job.
+    /// them, but rows covered by range tombstones do not count. It reads files, so call it on a background thread.
     /// </summary>
     /// <param name="view">From <see cref="StorageEngine.OpenReadView"/>.</param>
     /// <param name="weigh">Receives the keys.</param>

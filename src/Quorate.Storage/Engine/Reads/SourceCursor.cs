@@ -4,7 +4,7 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// A bidirectional iterator over one source: a memtable, a file, a level, or a merge of them. It returns each key once,
-/// including tombstones. While it is not valid, only the Seek methods may be called.
+/// including tombstones. While it is not valid, it has no current record, and only the Seek methods can move it.
 /// </summary>
 internal abstract class SourceCursor
 {
@@ -18,9 +18,11 @@ internal abstract class SourceCursor
 
     public abstract bool IsTombstone { get; }
 
-    // The pointer to a separated value, or the default. Getting it does not read the value file.
+    // The pointer to the value if that is separated (stored in a value file), or else the default. Getting it does not
+    // read the value file.
     public virtual ValuePointer Pointer => default;
 
+    // The value's length and the bytes that are available without reading a value file.
     public virtual ValueHead Head => new(Value);
 
     // The value as its value file stores it. Only for a separated value.
@@ -42,7 +44,7 @@ internal abstract class SourceCursor
 
     public abstract void Previous();
 
-    // True if the source has deleted ranges, which hide the records of older sources.
+    // True if the source has range tombstones, which hide the records of older sources.
     public virtual bool HidesOlder => false;
 
     // If an older source's key lies in such a range, moves that source past the range with one seek and returns true.

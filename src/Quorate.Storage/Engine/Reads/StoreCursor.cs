@@ -102,6 +102,7 @@ internal sealed class StoreCursor : ICursor
 
     private static InvalidOperationException NoKey() => new("the cursor stands on no key");
 
+    // After a move, skips deleted rows in the same direction. Returns true if the cursor is on a row within the bounds.
     private bool Settle(bool isForward)
     {
         _counter?.Add(1);
@@ -112,8 +113,8 @@ internal sealed class StoreCursor : ICursor
         return _isValid;
     }
 
-    // Advances to the next live row, and reports a long run of deleted rows. No live row lies between two keys that it
-    // has visited. The run begins at its first tombstone, so that a later cursor skips it in one step.
+    // Advances to the next live row. If that takes many steps, it reports the skipped key range to the DeadRunIndex, so
+    // that later cursors can seek past it. The range includes the first key visited and excludes the last.
     private void SkipRun(bool isForward, int skips)
     {
         _isValid = IsWithin(isForward);

@@ -1,15 +1,18 @@
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Keeps the memory of values valid while the owner's command is suspended. The owner may use a value that it has read
-/// until its next write, but a flush can end in between and release the memtable that holds the value.
+/// Pins memtables while a long command of the state machine is paused (<see cref="StorageEngine.Suspend"/>). The
+/// command may use a value that it has read until its next write, but a flush can finish during the pause and would
+/// free the memtable that holds the value.
 /// </summary>
 internal sealed class SuspendedReads
 {
     private readonly List<ReadState> _held = [];
     private ulong _sequence;
 
-    /// <summary>Holds the state from which the owner has read in its last step.</summary>
+    /// <summary>
+    /// Pins the state that the command has read. Releases earlier states if the command has written since.
+    /// </summary>
     public void Hold(ReadState state, ulong sequence)
     {
         if (sequence != _sequence) { Release(); }

@@ -4,12 +4,13 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// Iterates over a table file through its index. It stays within the manifest's bounds for the file, except with
-/// <see cref="BlockUse.Check"/>. One cursor can be reused for several files.
+/// <see cref="BlockUse.Check"/>. Those bounds are narrower than the file's after a shard split. One cursor can be
+/// reused for several files.
 /// </summary>
 internal sealed class TableCursor(BlockUse use) : SourceCursor
 {
     private readonly List<BlockCursor> _path = []; // The index from its top down, then the data block.
-    private BlockCursor _data = null!; // The last of the path, once there is a table.
+    private BlockCursor _data = null!; // The cursor of the data block, _path[_depth]. On sets it.
     private TableFile? _table;
     private ReadAhead? _ahead;
     private CursorValues? _values;
@@ -52,6 +53,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
 
     private CursorValues Values => _values ??= new(fillsCache: use is BlockUse.Point or BlockUse.Scan);
 
+    // Switches to a table. If it is another one, the caller must seek before it reads.
     public TableCursor On(TableFile table)
     {
         if (table == _table) { return this; }
@@ -131,7 +133,9 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         Clip();
     }
 
-    /// <summary>Returns the last key of the block at which the last move failed, once; otherwise null.</summary>
+    /// <summary>
+    /// Returns and clears the last key of the corrupt block at which a move failed; null if there is none.
+    /// </summary>
     public byte[]? TakeDamagedEnd()
     {
         byte[]? end = _damagedEnd;

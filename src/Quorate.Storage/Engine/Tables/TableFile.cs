@@ -72,21 +72,24 @@ internal sealed class TableFile : EngineFile
 
     public TableProperties Properties { get; }
 
-    // True if the manifest's bounds are narrower than the file's, because a split gave the rest to another engine.
+    // True if the manifest's bounds are narrower than the file's, because a shard split gave the rest to another
+    // engine.
     public bool IsCut { get; }
 
     // The size of the visible part, to the nearest block.
     public long Bytes { get; }
 
-    // Bytes of value files that it points to. For a cut table this is an estimate.
+    // The bytes in value files (blob files) that it points to. If IsCut, this is an estimate.
     public long ValueBytes { get; }
 
+    // True if it points to "large" values: those that are separated because of EngineOptions.LargeValueBytes.
     public bool HasLargeValues => Footer.Version >= TableFormat.HeadsVersion;
 
-    // The size that the compaction picker uses. Large values count, or their pointers would keep garbage for too long.
+    // The size that the compaction picker uses. It includes separated values if the table has large ones. Otherwise
+    // small tables of pointers would be compacted too seldom, and overwritten values would stay on disk.
     public long LevelBytes => Bytes + (HasLargeValues ? ValueBytes : 0);
 
-    // The deleted ranges, which hide the records of older tables.
+    // The range tombstones, which hide the records of older tables.
     public KeyRanges Ranges { get; }
 
     // The value files that it points into, in the order of Properties.Values.
@@ -198,7 +201,7 @@ internal sealed class TableFile : EngineFile
         return TableFooter.Bytes + Footer.Properties.Length + (long)Footer.Filter.Length + Footer.Index.Length;
     }
 
-    // The position is a key. The first step also verifies the metadata blocks.
+    // The resume position is a key. The first step also verifies the metadata blocks.
     public override byte[]? Check(byte[] from, long limit, ref long bytes)
     {
         if (from.Length == 0) { bytes += CheckMetadata(); }
@@ -292,8 +295,8 @@ internal sealed class TableFile : EngineFile
         try { return ReadOnce(handle, what, pool); }
         catch (CorruptFileException)
         {
-            // A damaged block costs the whole replica, so read it again from disk first. A bit may have flipped in
-            // transit or in the page cache.
+            // A corrupt block forces the whole replica to be rebuilt, so read it again from disk first. A bit may have
+            // flipped in transit or in the page cache.
             File.ForgetCached(handle.Offset, StoredBlock.BytesOf(Footer.Version, handle.Length));
             return ReadOnce(handle, what, pool);
         }

@@ -6,7 +6,8 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>The manifest's entry for a table file.</summary>
 /// <param name="Number">
-/// The file number, which is its name and part of each checksum. An engine never reuses one.
+/// The file number, which is its name and part of each checksum. An engine never reuses a number that its manifest has
+/// listed.
 /// </param>
 /// <param name="Length">The file size in bytes.</param>
 /// <param name="Records">The number of records, including tombstones.</param>
@@ -132,12 +133,12 @@ internal readonly record struct TableFooter(BlockHandle Filter, BlockHandle Prop
 /// <param name="Smallest">First key.</param>
 /// <param name="Largest">Last key.</param>
 /// <param name="Ranges">
-/// The deleted ranges. They hide only the records of older files, never those of this file.
+/// The range tombstones. They hide only the records of older files, never those of this file.
 /// </param>
 internal sealed record TableProperties(
     ulong Records, ulong Tombstones, ulong DataBlocks, ulong KeyBytes, ulong ValueBytes, byte[] Smallest, byte[] Largest, KeyRanges Ranges)
 {
-    // The latest EngineKeys.WrittenAt of its keys, or ulong.MaxValue if that is unknown.
+    // The latest logical write time (EngineKeys.WrittenAt) of its keys, or ulong.MaxValue if that is unknown.
     public ulong Newest { get; init; } = ulong.MaxValue;
 
     // The value files that it points into, sorted by number.
@@ -189,9 +190,9 @@ internal static class TableFormat
     public const uint PlainVersion = 1;  // No block is compressed.
     public const uint MarkedVersion = 2; // Each block has a byte that says whether it is compressed.
     public const uint RangesVersion = 3; // Adds deleted ranges.
-    public const uint TimesVersion = 4;  // Adds the time of the latest key.
+    public const uint TimesVersion = 4;  // Adds TableProperties.Newest.
     public const uint ValuesVersion = 5; // Adds pointers into value files.
-    public const uint HeadsVersion = 6;  // Adds pointers with a head.
+    public const uint HeadsVersion = 6;  // Adds pointers that are followed by the value's first bytes.
     public const int MaxIndexDepth = 32; // A level has at most half as many blocks as the one below.
     public const string Extension = ".sst";
 

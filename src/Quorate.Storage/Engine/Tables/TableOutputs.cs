@@ -5,7 +5,9 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// Writes a job's tables and value files, with the numbers that are reserved for it. The first value file of a table
-/// has the table's number.
+/// has the table's number. In a compaction, a streak is a sequence of consecutive records from the lower level,
+/// followed by consecutive records from the upper level, as at the tail of a queue. An output ends after a long streak,
+/// so that later compactions can skip it (<see cref="UntouchedFiles"/>).
 /// </summary>
 internal sealed class TableOutputs(EngineContext context, int level, ulong firstNumber, int reserved) : IDisposable
 {
@@ -15,13 +17,14 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     private ValueWriter? _valueWriter;
     private byte[] _from = []; // The lower bound of the current output.
     private int _passed; // How many of the skipped files lie before that key.
-    private long _streak; // Records in the file being written since the compaction last returned to the lower level.
+    private long _streak; // The number of records of the current streak in the current output.
     private bool _isLower; // The current record comes from the lower level.
 
-    // Files that stay in the level, in key order. No output may span one, so each needs a reserved number.
+    // Files of the target level that the compaction does not rewrite, in key order. No output may span one, so each
+    // needs a reserved number.
     public ImmutableArray<TableFile> Skipped { get; init; } = [];
 
-    // The sorted numbers of the value files out of which values are copied.
+    // The sorted numbers of the value files that are being garbage collected. Their values are copied to new files.
     public ImmutableArray<ulong> Evacuated { get; set; } = [];
 
     // After a streak of this many records, a file ends before the next record of the lower level.
@@ -46,7 +49,8 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     // Registers an existing value file that added records may point into.
     public void AddSource(ValueFile file) => _values.Add(file);
 
-    // Called for each record that a compaction reads. A streak is old rows followed by new ones, as at a queue's tail.
+    // Called for each record that a compaction reads. A return to the lower level starts a new streak, unless the
+    // current one is already long enough to end the output.
     public void NoteSource(bool isLower)
     {
         if (isLower && !_isLower && _streak < MaxStreak) { _streak = 0; }
@@ -92,7 +96,8 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
         else { table.Add(key, value, isTombstone: false); }
     }
 
-    // Value files stay small, because emptying one on a full disk needs space for its live values.
+    // Value files stay small, because collecting one needs free space for a copy of its live values, even on a nearly
+    // full disk.
     private ValueWriter OpenValues()
     {
         if (_valueWriter?.Bytes >= context.Options.FileBytes && HasSpareNumber)
@@ -150,8 +155,8 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
         Tables.Clear();
     }
 
-    // Keeps the records of a filter prefix in one file, up to four times the limit, so that the compaction filter can
-    // drop them sooner.
+    // True if the output may end before this key. Records with the same Bloom filter prefix stay in one file, up to
+    // four times the size limit, because a compaction filter can drop more when it sees them all.
     private bool MayEndBefore(ReadOnlySpan<byte> key, long endAtBytes) =>
         _writer!.Size / 4 >= endAtBytes
         || (_isLower && _streak / 4 >= MaxStreak)

@@ -6,11 +6,11 @@ namespace Quorate.Storage.Engine;
 /// <summary>
 /// An immutable set of tables (LevelDB's Version), which keeps its files on disk while it is referenced. The files of
 /// level 0 may overlap, and are ordered newest first. Those of each lower level are sorted and disjoint. Of two records
-/// of a key, the one in the higher level is newer.
+/// of a key, the one in the higher level (the lower number) is newer. "Deleted ranges" are range tombstones.
 /// </summary>
 internal sealed class TableSet : Shared
 {
-    public const int LevelCount = 7; // 64 MiB * 10^5 at the bottom: never reached.
+    public const int LevelCount = 7; // With default options, the bottom level can hold 64 MiB * 10^5.
     public const int Bottom = LevelCount - 1;
 
     private readonly long[] _bytes = new long[LevelCount];
@@ -66,7 +66,8 @@ internal sealed class TableSet : Shared
     // The bytes in value files that newer deleted ranges hide. FindHiddenParts sets it.
     public long HiddenValueBytes { get; private set; }
 
-    // True if those bytes are worth a compaction. It rewrites only tables, so it writes at most a quarter as much.
+    // True if those bytes justify a compaction: they exceed an eighth of the value files, and four times the size of
+    // the tables that it might rewrite.
     public bool HidesValues => HiddenValueBytes > Math.Max(Values.Bytes / 8, 4 * Bytes);
 
     // Adjacent bottom files that newer deleted ranges mostly hide. FindHiddenParts sets it.
@@ -101,7 +102,7 @@ internal sealed class TableSet : Shared
         foreach (EngineFile file in Levels.SelectMany(static level => level).Concat<EngineFile>(Values.Files)) { file.Wake(); }
     }
 
-    // See EngineFile.Rest.
+    // Closes all files until their next read. Returns true if any was open.
     public bool Rest()
     {
         bool wereOpen = Values.Rest();
@@ -125,7 +126,7 @@ internal sealed class TableSet : Shared
         table.LevelBytes
         + (Math.Max(0, (2 * (long)table.Properties.Tombstones) - (long)table.Info.Records) * _bottomRecordBytes);
 
-    // The sum over a level. It is 0 for level 0 and the bottom.
+    // The compensated size of a level. It is 0 for level 0 and the bottom.
     public long WeightOf(int level) => _weights[level];
 
     // Returns the index of the first file in a sorted level that ends after the key.
@@ -161,7 +162,7 @@ internal sealed class TableSet : Shared
         }
     }
 
-    // Reads files, and must run before the set is shared.
+    // Computes the inputs of the compaction picker that require reading files. It must run before the set is shared.
     public void FindHiddenParts(EngineOptions options)
     {
         HiddenValueBytes = HiddenValues.Estimate(this);

@@ -2,7 +2,10 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Verifies every byte of a table file, including the part outside the manifest's bounds.</summary>
+/// <summary>
+/// Reads all records of a table file, including those outside the manifest's bounds. It checks their checksums, their
+/// order, and the totals in the file's properties.
+/// </summary>
 internal static class TableVerifier
 {
     /// <exception cref="CorruptFileException">The file is damaged.</exception>

@@ -9,7 +9,7 @@ namespace Quorate.Storage.Engine;
 internal sealed class TableWriter : IDisposable
 {
     private const int WriteBytes = 256 * 1024; // Bytes handed to the file system at a time.
-    private const int LargeValueFactor = 8; // A table points to at most this many times its target size.
+    private const int LargeValueFactor = 8; // Large values count toward Size with an eighth of their bytes.
 
     private readonly IFile _file;
     private readonly ulong _number;
@@ -52,8 +52,9 @@ internal sealed class TableWriter : IDisposable
     // Bytes of the blocks that are complete.
     public long Bytes => _written + _pending.Length;
 
-    // What counts toward the size at which the table ends. Large values count a little, which bounds the work of a
-    // purge. Counting them in full would make many tiny tables.
+    // The size that decides when the table ends: its own bytes, or an eighth of the large values that it points to in
+    // value files. This limits how much a garbage collection job copies for one table. Counting those values in full
+    // would make many tiny tables.
     public long Size => Math.Max(Bytes, _largeBytes / LargeValueFactor);
 
     // The number of blocks that it has tried to compress.
@@ -68,7 +69,7 @@ internal sealed class TableWriter : IDisposable
         Added(key, value.Length);
     }
 
-    // The value is in a value file.
+    // Adds a record whose value is in a value file. The head is the part of the value that the table keeps.
     public void Add(ReadOnlySpan<byte> key, ValuePointer pointer, ReadOnlySpan<byte> head)
     {
         _pointer.Clear();

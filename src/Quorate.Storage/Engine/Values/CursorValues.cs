@@ -1,8 +1,9 @@
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Reads the separated values of one cursor. The values of a stream follow each other in one file. The large values of
-/// neighboring keys lie in many files, each in key order, so the cursor reads ahead in each of those.
+/// Reads values from value files (blob files) for one cursor. Bulk values, such as Kafka batches, follow each other in
+/// one file, so they share one read-ahead buffer. The other ("large") values of neighboring keys lie in many files,
+/// each in key order, so they have a buffer for each file, up to a limit.
 /// </summary>
 /// <param name="fillsCache">False if the values that it reads must not enter the block cache.</param>
 internal sealed class CursorValues(bool fillsCache)
@@ -11,7 +12,7 @@ internal sealed class CursorValues(bool fillsCache)
     private const int LargeAheadBytes = 32 * 1024;
     private const int MaxFiles = 64;
     private const int MaxHashedFiles = 2048;
-    private const int SingleReads = 8; // A short scan gains nothing from buffers.
+    private const int SingleReads = 8; // The first cache misses read no further, which suits short scans.
 
     private ValueReader? _bulk;
     private ValueReader?[] _large = [];

@@ -3,7 +3,10 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>The value files that a set of tables points into, and the live bytes of each. Immutable.</summary>
+/// <summary>
+/// The value files (blob files) that a set of tables points into, and the live bytes of each. A value is live if a
+/// table points to it, and dead otherwise. Immutable.
+/// </summary>
 internal sealed class LiveValues
 {
     public static readonly LiveValues None = new([]);
@@ -27,7 +30,7 @@ internal sealed class LiveValues
     public IEnumerable<(ValueFile File, long Live)> WithGarbage =>
         _files.Where(static entry => DeadOf(entry.File, entry.Live) > 0);
 
-    // The total size of the files, without their hashes.
+    // The total size of the files, without the hashes of the values at their ends.
     public long Bytes { get; }
 
     public long HashBytes { get; }
@@ -35,7 +38,7 @@ internal sealed class LiveValues
     // The bytes that no table points to.
     public long DeadBytes { get; }
 
-    // See EngineFile.Rest.
+    // Closes all files until their next read. Returns true if any was open.
     public bool Rest()
     {
         bool wereOpen = false;
@@ -43,9 +46,9 @@ internal sealed class LiveValues
         return wereOpen;
     }
 
-    // Returns the sorted numbers of the files to empty, and their dead bytes. It returns none unless 1/part of all
-    // bytes is dead. It takes the sparsest file whatever its size, and others while at most maxLive bytes have to be
-    // copied.
+    // Returns the sorted numbers of the files to garbage collect, and their dead bytes. It returns none unless 1/part
+    // of all bytes is dead. It takes files in order of their share of dead bytes, while that share is at least 1/part
+    // and the live bytes stay within maxLive. The first file may exceed maxLive.
     public (ImmutableArray<ulong> Files, long Dead) Sparsest(
         int part, long minDead, long maxLive, ImmutableSortedSet<ulong> excluded)
     {

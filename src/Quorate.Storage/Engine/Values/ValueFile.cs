@@ -4,7 +4,10 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>An open value file, which any thread may read. Each table that points into it holds a reference.</summary>
+/// <summary>
+/// An open value file (a blob file), which any thread may read. Each table that points into it holds a reference.
+/// <see cref="ValuePointer"/> explains large and bulk values.
+/// </summary>
 internal sealed class ValueFile : EngineFile
 {
     private const int CacheOverheadBytes = 128; // The objects and the slot of a cached value.
@@ -23,7 +26,7 @@ internal sealed class ValueFile : EngineFile
 
     public override long Length { get; }
 
-    // Its length without the hashes.
+    // The offset at which the values end and their hashes, if any, begin.
     public long ValuesEnd { get; private init; }
 
     public override string Name => ValueFormat.NameOf(Number);
@@ -56,10 +59,11 @@ internal sealed class ValueFile : EngineFile
 
     public override void DropCachedBlocks() => _cache?.DropFile(_cacheFile);
 
-    // This and the next two return a block for the caller, with the uncompressed value after ValueFormat.PrefixBytes.
+    // FindCached, Load and Cache return a block that the caller must release, with the uncompressed value after
+    // ValueFormat.PrefixBytes.
     public Block? FindCached(ValuePointer pointer) => pointer.IsLarge ? _cache!.Find(_cacheFile, pointer.Offset) : null;
 
-    // Bulk values bypass the cache, because a reader of history would evict everything else.
+    // Bulk values bypass the cache, because a consumer that reads an old part of a stream would evict everything else.
     public Block Load(ValuePointer pointer)
     {
         Block block = Read(pointer, _cache!.PoolFor(_cacheFile, pointer.Offset));
@@ -68,10 +72,10 @@ internal sealed class ValueFile : EngineFile
         finally { block.Release(); }
     }
 
-    // Takes the verified bytes of a large value.
+    // Decompresses the verified bytes of a large value, and adds the result to the cache.
     public Block Cache(ValuePointer pointer, ReadOnlySpan<byte> stored) => Keep(pointer, Decompress(pointer, stored));
 
-    // The same, but the cache does not get the value.
+    // As Cache, but without adding the value to the cache.
     public Block Decompress(ValuePointer pointer, ReadOnlySpan<byte> stored)
     {
         Block block = _cache!.PoolFor(_cacheFile, pointer.Offset).Rent(ValueFormat.PrefixBytes + pointer.LargeLength);
@@ -111,7 +115,7 @@ internal sealed class ValueFile : EngineFile
     // Reads raw bytes without verifying them.
     public int ReadPart(long offset, Span<byte> bytes) => File.Read(offset, bytes);
 
-    // The position is the offset of a value.
+    // The resume position is the offset of a value.
     public override byte[]? Check(byte[] from, long limit, ref long bytes)
     {
         if (from.Length == 0)
@@ -167,7 +171,7 @@ internal sealed class ValueFile : EngineFile
     private static string? HeaderDefect(IFile file, ulong number, Span<byte> header) =>
         ValueFormat.CheckHeader(header[..EngineFiles.Read(file, 0, header, "the header")], number);
 
-    // A value enters the cache as a scanned block does, because a block of pointers serves many more keys.
+    // Adds a value to the cache with the lowest priority, because a block of pointers serves many more keys.
     private Block Keep(ValuePointer pointer, Block block)
     {
         _cache!.Add(_cacheFile, pointer.Offset, block, isScanned: true, CacheOverheadBytes);

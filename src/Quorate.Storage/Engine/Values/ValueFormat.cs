@@ -3,7 +3,10 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>A pointer from a table to a separated value.</summary>
+/// <summary>
+/// A pointer from a table to a value in a value file (a blob file). Such a value is either bulk
+/// (<see cref="EngineKeys.IsBulk"/>) or large (<see cref="EngineKeys.HeadLength"/>).
+/// </summary>
 /// <param name="File">Number of the value file.</param>
 /// <param name="Offset">The offset of the value's prefix (length and checksum).</param>
 /// <param name="Length">Bytes of the value as it is stored; 0 if there is none.</param>
@@ -12,7 +15,8 @@ internal readonly record struct ValuePointer(ulong File, long Offset, int Length
 {
     public bool IsNone => Length == 0;
 
-    // A large value has a head in the table, may be compressed, and is cached. A bulk value has none of that.
+    // A large value keeps its first bytes (its head) in the table, may be compressed, and is cached. A bulk value has
+    // no head, and is neither compressed nor cached.
     public bool IsLarge => LargeLength > 0;
 
     public bool IsCompressed => LargeLength > Length;
@@ -78,7 +82,7 @@ internal readonly record struct ValueUse(ulong File, long Length, long Values, l
     }
 }
 
-/// <summary>The format of a value file: a header, then the values in key order.</summary>
+/// <summary>The format of a value file: a header, then the values in key order, then optionally their hashes.</summary>
 /// <remarks>
 /// Header: magic u64 | version u32 | number u64 | crc u32.
 /// Value: length u32 | crc32c u32 of (number u64, offset u64, length u32, bytes) | bytes.

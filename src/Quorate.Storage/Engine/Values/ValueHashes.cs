@@ -4,8 +4,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Reads the hashes at the end of one value file, for one cursor. They are not in the tables, which compactions rewrite
-/// ten times as often. Files.md has the format.
+/// Reads the hashes at the end of one value file, for one cursor. Backups compare these hashes instead of reading
+/// unchanged values. The hashes are not stored in the tables, because compactions rewrite those far more often.
+/// Files.md has the format.
 /// </summary>
 internal sealed class ValueHashes(ValueFile file)
 {
@@ -19,7 +20,7 @@ internal sealed class ValueHashes(ValueFile file)
     private int _number = -1;
     private int _count;
 
-    // Reads from the trailer where the values end. Null if the trailer is damaged.
+    // Returns the offset at which the hashes begin, as recorded in the trailer, or null if the trailer is damaged.
     public static long? ReadStart(IFile file, ulong number)
     {
         long at = Math.Max(0, file.Length - TrailerBytes);
@@ -36,8 +37,8 @@ internal sealed class ValueHashes(ValueFile file)
         return null;
     }
 
-    // Returns null if the file has no hash of that value. The binary search first tries the loaded page, or a guess,
-    // and its neighbor.
+    // Returns null if the file has no hash of that value. The search tries the loaded page (or an interpolated guess),
+    // then its neighbor, and then bisects.
     public ulong? Find(long offset)
     {
         long bytes = Math.Max(0, file.Length - TrailerBytes - file.ValuesEnd);

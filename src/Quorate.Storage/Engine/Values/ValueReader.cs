@@ -35,7 +35,8 @@ internal sealed class ValueReader(int maxBytes)
         bool goesOn = file == _file && gap >= 0 && gap <= (pointer.IsLarge ? MaxGapBytes : 0);
         if (file != _file || pointer.Offset < _offset || pointer.Offset + bytes > _offset + _count)
         {
-            // After a jump, read as much as was read before it, because flushes hold similar amounts of a stream.
+            // Sequential access doubles the read-ahead. After a jump, expect a sequence as long as the previous one,
+            // because each value file holds a similar amount of a given stream.
             int ahead = Math.Min(goesOn ? 2 * _inOrder : _inOrder, maxBytes);
             Load(file, pointer.Offset, Math.Max(bytes, ahead));
         }

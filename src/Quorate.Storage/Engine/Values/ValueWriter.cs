@@ -30,7 +30,8 @@ internal sealed class ValueWriter : IDisposable
 
     public long Bytes => _written + _pending.Length;
 
-    // Compresses the value if that saves an eighth. Only the pointer records whether it did.
+    // Adds a value, compressed if that saves an eighth. After repeated failures, the backoff skips some attempts. The
+    // file does not record the compression: the caller must set the pointer's LargeLength to the original length.
     public ValuePointer AddCompressed(ReadOnlySpan<byte> value)
     {
         if (!_backoff.TakeTurn()) { return Add(value); }
@@ -40,7 +41,7 @@ internal sealed class ValueWriter : IDisposable
         return length > 0 ? Add(_compressed.Written[..length], RowHash.OfValue(value)) : Add(value);
     }
 
-    // A compressed value needs the hash of its uncompressed bytes.
+    // Adds the bytes as they are. If they are compressed, the caller passes the hash of the uncompressed value.
     public ValuePointer Add(ReadOnlySpan<byte> value, ulong? hash = null)
     {
         if (_hashes is not null && Bytes <= uint.MaxValue)
