@@ -12,7 +12,7 @@ internal static class DiskContent
     /// advice to the operating system. A sync alone proves nothing: after a failed fsync, Linux still returns bytes
     /// that it will never write.
     /// </summary>
-    public static void Reveal(IFileSystem files, string path)
+    public static void SyncAndEvict(IFileSystem files, string path)
     {
         using IFile file = files.Open(path, OpenMode.ReadWrite);
         file.Sync();

@@ -135,7 +135,7 @@ internal sealed class CompactJob : EngineJob
     {
         MergingCursor cursor = Compaction.OpenCursor(out KeyRanges ranges);
         Outputs.Ranges = ranges;
-        Outputs.Evacuated = ValueCollector.GatheredBy(Compaction, _context.Options, DamagedValueFiles);
+        Outputs.Evacuated = ValueCollector.FilesToCopy(Compaction, _context.Options, DamagedValueFiles);
         ImmutableArray<TableFile> below = Compaction.Below;
         try
         {
@@ -236,7 +236,7 @@ internal sealed class ManifestJob : EngineJob
         next.CheckInvariants(_nextFile);
         if (IsDurable) { Write(next); }
         else { _writer.Skip(); }
-        next.FindHiddenParts(_options);
+        next.AnalyzeForCompaction(_options);
     }
 
     private void Write(TableSet next) => _writer.Append(

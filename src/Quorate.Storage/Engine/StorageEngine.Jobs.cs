@@ -21,7 +21,7 @@ public sealed partial class StorageEngine
     private readonly List<MemTable> _spilled = [];
     private TableSet _tables;
     private TableSet? _durable; // The tables that the manifest lists, while a spill keeps it from being updated.
-    private TableSet? _settled; // The last set of tables that needed no size-triggered compaction.
+    private TableSet? _withoutWork; // The last set of tables that needed no size-triggered compaction.
     private ulong _nextFile;    // Exceeds the number of every file and reservation. It never decreases.
 
     // The file numbers from _level0Next up to _level0End are reserved just below that of the running flush. Outputs in
@@ -228,15 +228,17 @@ public sealed partial class StorageEngine
             _reclaimAfter = null;
         }
 
-        if (MoveLevelsDown() || DropHidden() || PurgesGoFirst) { return null; }
+        if (MoveLevelsDown() || DropRangeDeletedFiles() || PurgesGoFirst) { return null; }
         Compaction? compaction = _compactAllRequested ? CompactionPicker.PickAll(_tables)
-            : _settled == _tables ? null
+            : _withoutWork == _tables ? null
             : CompactionPicker.Pick(_tables, _context.Options);
         bool isRewrite = compaction is null || _compactAllRequested;
         if (compaction is null)
         {
-            _settled = _tables;
-            compaction = NextReclaim() ?? CompactionPicker.PickHiding(_tables) ?? CompactionPicker.PickHidden(_tables);
+            _withoutWork = _tables;
+            compaction = NextReclaim()
+                ?? CompactionPicker.PickForHiddenValues(_tables)
+                ?? CompactionPicker.PickMostlyHidden(_tables);
         }
 
         if (compaction is null)
@@ -291,7 +293,7 @@ public sealed partial class StorageEngine
     }
 
     // Newer range tombstones cover these files entirely, so they can be removed without being read.
-    private bool DropHidden()
+    private bool DropRangeDeletedFiles()
     {
         if (_tables.Hidden.IsEmpty) { return false; }
         _isCompacting = true;
@@ -321,7 +323,7 @@ public sealed partial class StorageEngine
         ReadView view = survey.WithMemory
             ? new ReadView(_readers).Open(OwnState, _publishedSequence, Applied.Index)
             : OpenFlushed();
-        return new(_context, view, survey.Part, survey.Seed);
+        return new(_context, view, survey.Divisor, survey.Seed);
     }
 
     private PurgeJob? NextPurge(bool onlyValues = false)
@@ -431,7 +433,7 @@ public sealed partial class StorageEngine
         if (!failed && !_isDisposed) { return true; }
         Probes.Leftovers.Hit();
         outputs.Dispose();
-        for (int i = 0; i < outputs.Begun; i++) { _leftOver.Add(outputs.FirstNumber + (ulong)i); }
+        for (int i = 0; i < outputs.UsedNumbers; i++) { _leftOver.Add(outputs.FirstNumber + (ulong)i); }
         return false;
     }
 
@@ -476,7 +478,7 @@ public sealed partial class StorageEngine
 
         foreach (ValueFile file in _tables.Values.GoneFrom(job.Next.Values)) { Retire(file); }
         TableSet before = _tables;
-        KeepDurable(job.IsDurable);
+        PinManifestTables(job.IsDurable);
         job.Next.Acquire();
         _tables = job.Next;
         DebtBytes = CompactionPicker.DebtOf(_tables, _context.Options);
@@ -487,7 +489,7 @@ public sealed partial class StorageEngine
     }
 
     // Pins the tables that the manifest lists while edits are applied in memory only, because recovery needs them.
-    private void KeepDurable(bool isManifestCurrent)
+    private void PinManifestTables(bool isManifestCurrent)
     {
         if (isManifestCurrent)
         {

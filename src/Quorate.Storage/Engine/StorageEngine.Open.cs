@@ -30,7 +30,7 @@ public sealed partial class StorageEngine
             ManifestContent? content = ReadManifest(files, directory, names);
             ManifestState state = content?.State ?? new();
             TableSet tables = OpenTables(context, state, opened, values);
-            tables.FindHiddenParts(options);
+            tables.AnalyzeForCompaction(options);
 
             // Without a seal (the marker written after its fsync), the last edit may exist only in the page cache:
             // after a failed fsync Linux still returns its bytes, and no later fsync writes them (Rebello et al., ATC
@@ -103,7 +103,7 @@ public sealed partial class StorageEngine
     private static bool IsOnDisk(IFileSystem files, string directory, ManifestContent read)
     {
         string path = EngineFiles.PathOf(directory, EngineFiles.Manifest);
-        DiskContent.Reveal(files, path);
+        DiskContent.SyncAndEvict(files, path);
         files.SyncDirectory(directory);
         ManifestContent durable = ManifestContent.Read(files, path);
         return durable.Generation > read.Generation || durable.End == read.End;

@@ -20,13 +20,13 @@ public sealed partial class StorageEngine
     /// </param>
     public void Adapt(long minBytes = 0)
     {
-        if (_records is null && minBytes > 0) { KeepRecords(minBytes); }
+        if (_records is null && minBytes > 0) { ResizeRecordCache(minBytes); }
         (int lookups, int avoidable, int added) = _records?.TakeCounts() ?? (_readers.Lookups, 0, 0);
         _readers.Lookups = 0;
         _counts = (_counts.Lookups + lookups, _counts.Avoidable + avoidable, _counts.Added + added);
         if (_counts.Lookups < MinLookups)
         {
-            if (++_idle >= MaxIdle) { ForgetRecords(); }
+            if (++_idle >= MaxIdle) { FreeRecordCache(); }
             return;
         }
 
@@ -36,19 +36,19 @@ public sealed partial class StorageEngine
         if (!isTooSmall) { return; }
 
         // A new cache starts empty, so if most lookups miss, it grows fourfold instead of doubling twice.
-        if (_records is null) { KeepRecords(RecordCache.MinBytes); }
-        else if (!missesMost || !KeepRecords(_records.Bytes * 4)) { KeepRecords(_records.Bytes * 2); }
+        if (_records is null) { ResizeRecordCache(RecordCache.MinBytes); }
+        else if (!missesMost || !ResizeRecordCache(_records.Bytes * 4)) { ResizeRecordCache(_records.Bytes * 2); }
     }
 
-    private void ForgetRecords()
+    private void FreeRecordCache()
     {
         (_counts, _idle) = (default, 0);
-        if (_records is not null) { KeepRecords(0); }
+        if (_records is not null) { ResizeRecordCache(0); }
     }
 
     // Replaces the record cache. The size is 0 or a power of two of at least 16 KiB. Returns false if the block cache
     // cannot spare that much.
-    internal bool KeepRecords(long bytes)
+    internal bool ResizeRecordCache(long bytes)
     {
         if (!_context.Cache.TryLend(_records?.Bytes ?? 0, bytes)) { return false; }
         RecordCache? records = bytes == 0 ? null : new(bytes, _sequence);

@@ -19,7 +19,7 @@ public sealed partial class StorageEngine
     public bool Rest()
     {
         if (_isDisposed) { return false; }
-        ForgetRecords();
+        FreeRecordCache();
         _reader.Release();
         _readers.Rest();
         _context.Publishes.Rest();
@@ -37,10 +37,10 @@ public sealed partial class StorageEngine
 
     // Dispose calls this to reopen the files for the remaining views. The directory may be deleted afterwards, and only
     // open files stay readable.
-    private void KeepReadable()
+    private void ReopenForReaders()
     {
         // No reader is left if nothing else holds the state, the set or any of its tables. See CloseFiles.
-        if (_state.IsHeldBy(1) && _tables.IsHeldBy(2) && _tables.HoldsAlone) { return; }
+        if (_state.IsHeldBy(1) && _tables.IsHeldBy(2) && _tables.IsSoleHolder) { return; }
         try
         {
             _tables.Wake();
@@ -59,7 +59,10 @@ public sealed partial class StorageEngine
             // A reader must acquire the state under this lock. If only the engine holds the state, and only the engine
             // and that state hold the set of tables, no view reads this set. An older view may still hold an older set,
             // however, which shares tables with this one or has obsolete tables that share its value files.
-            if (!_state.IsHeldBy(1) || !_tables.IsHeldBy(2) || _heldBytes > 0 || !_tables.HoldsAlone) { return false; }
+            if (!_state.IsHeldBy(1) || !_tables.IsHeldBy(2) || _heldBytes > 0 || !_tables.IsSoleHolder)
+            {
+                return false;
+            }
             wereOpen = _tables.Rest();
             IsResting = true;
         }

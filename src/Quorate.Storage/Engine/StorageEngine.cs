@@ -345,8 +345,8 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
 
         _active.LinkStaged(); // Later reads of the sizes must not touch freed memory.
         _reader.Release();
-        ForgetRecords();
-        KeepReadable();
+        FreeRecordCache();
+        ReopenForReaders();
         foreach (EngineFile file in unused) { file.Close(); }
         foreach (TableChange change in _pending) { change.ReleaseAdded(); }
         _pending.Clear();

@@ -61,14 +61,14 @@ internal sealed class LogRecovery
 
     /// <param name="files">The file system.</param>
     /// <param name="directory">The log's own directory.</param>
-    /// <param name="isSettled">True if the caller knows that everything readable is on the disk.</param>
+    /// <param name="isTailDurable">True if the caller knows that everything readable is on the disk.</param>
     /// <exception cref="CorruptFileException">Synced bytes are damaged or missing.</exception>
-    public static LogRecovery Read(IFileSystem files, string directory, bool isSettled = false)
+    public static LogRecovery Read(IFileSystem files, string directory, bool isTailDurable = false)
     {
         var recovery = new LogRecovery(files, directory);
         recovery.Scan();
         recovery._links = recovery.FindChain();
-        if (isSettled) { recovery.Synced = recovery._end; }
+        if (isTailDurable) { recovery.Synced = recovery._end; }
         foreach ((SegmentScan scan, uint end) in recovery._links) { recovery.Replay(scan, end); }
         foreach (SegmentScan scan in recovery._scans)
         {

@@ -18,28 +18,28 @@ internal static class LogTail
     /// The same log, with no unsynced records to rewrite. Null if there is no log, or if part of it existed only in the
     /// page cache.
     /// </returns>
-    public static LogRecovery? Settle(IFileSystem files, string directory, LogRecovery found)
+    public static LogRecovery? SyncTailInPlace(IFileSystem files, string directory, LogRecovery found)
     {
         if (found.End == WalPosition.Zero) { return null; }
         foreach (SegmentScan segment in found.Tail.Where(segment => files.Exists(segment.Path)))
         {
-            DiskContent.Reveal(files, segment.Path);
+            DiskContent.SyncAndEvict(files, segment.Path);
         }
 
-        LogRecovery settled = LogRecovery.Read(files, directory, isSettled: true);
-        if (settled.End != found.End) { return null; }
+        LogRecovery durable = LogRecovery.Read(files, directory, isTailDurable: true);
+        if (durable.End != found.End) { return null; }
 
         // Delete the segments after the end of the log. New batches could otherwise close the gap before them, and the
         // next recovery would accept their stale contents.
-        foreach (WalSegment dropped in settled.Free.FindAll(segment => segment.Sequence > settled.End.Sequence))
+        foreach (WalSegment dropped in durable.Free.FindAll(segment => segment.Sequence > durable.End.Sequence))
         {
             files.Delete(dropped.Path);
-            settled.Free.Remove(dropped);
+            durable.Free.Remove(dropped);
         }
 
         files.SyncDirectory(directory);
-        EraseTornEnd(files, settled.Tail.First());
-        return settled;
+        EraseTornEnd(files, durable.Tail.First());
+        return durable;
     }
 
     private static void EraseTornEnd(IFileSystem files, SegmentScan last)

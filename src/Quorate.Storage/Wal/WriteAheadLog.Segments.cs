@@ -70,7 +70,7 @@ public sealed partial class WriteAheadLog
         try
         {
             long nextBytes = _next is null ? NextBytes : 0; // Before TakeSurplus lowers DiskBytes, so a busy log grows.
-            Maintain(TakeSurplus(), nextBytes);
+            DeleteAndPrepare(TakeSurplus(), nextBytes);
             if (!HasJobs && _chain.Count - 1 >= _options.MaxSegmentsBehind) { CopyOldest(); }
         }
         catch
@@ -118,7 +118,7 @@ public sealed partial class WriteAheadLog
     private bool TryDeleteSpares()
     {
         if (_free.Count == 0) { return false; }
-        Maintain([.. _free]);
+        DeleteAndPrepare([.. _free]);
         _free.Clear();
         return true;
     }
@@ -173,12 +173,12 @@ public sealed partial class WriteAheadLog
     private bool Allocates => _bytesPerSync >= BulkSyncBytes;
 
     // As large as all existing segments together, up to SegmentBytes, so that a small log does not preallocate 128 MiB.
-    private long OrdinaryBytes =>
+    private long NormalSegmentBytes =>
         Math.Clamp(Math.Max(DiskBytes, 2 * _lateBytes), _options.MinSegmentBytes, _options.SegmentBytes);
 
     // After the disk was full, the segments grow by doubling, so that the next one does not take all the room that was
     // freed.
-    private long NextBytes => _isShortOfSpace ? Math.Min(OrdinaryBytes, 2 * Current.Length) : OrdinaryBytes;
+    private long NextBytes => _isShortOfSpace ? Math.Min(NormalSegmentBytes, 2 * Current.Length) : NormalSegmentBytes;
 
     // Room for the batch that marks a clean stop is kept in every segment, so that a clean stop never needs a new one.
     private static long RoomIn(WalSegment segment) => segment.Length - segment.End - BatchHeader.Padded(0);
@@ -214,7 +214,7 @@ public sealed partial class WriteAheadLog
             Invariant.Holds(length <= int.MaxValue, $"a segment of {length} bytes");
             if (length > _options.SegmentBytes) { Probes.LargeSegment.Hit(); }
             PrepareSegmentThatFits(length, minBytes);
-            if (!HasJobs) { Maintain(TakeSurplus()); }
+            if (!HasJobs) { DeleteAndPrepare(TakeSurplus()); }
         }
 
         if (_file is not null) { _unsynced.Add(_file); }
@@ -304,7 +304,7 @@ public sealed partial class WriteAheadLog
 
     // Deletes the surplus segments. If background jobs are in use, a job does that, and also creates a segment of
     // nextBytes unless that is 0.
-    private void Maintain(WalSegment[] surplus, long nextBytes = 0)
+    private void DeleteAndPrepare(WalSegment[] surplus, long nextBytes = 0)
     {
         if (!HasJobs)
         {

@@ -107,10 +107,14 @@ public sealed partial class WriteAheadLog : IDisposable
         }
         catch (DiskException full) when (full.Fault == DiskFault.Full && log._file is null)
         {
-            if (LogTail.Settle(files, directory, found) is not { } settled) { throw; }
-            log = new WriteAheadLog(files, directory, options, settled) { _isShortOfSpace = true, _isOutOfSpace = true };
+            if (LogTail.SyncTailInPlace(files, directory, found) is not { } durable) { throw; }
+            log = new WriteAheadLog(files, directory, options, durable)
+            {
+                _isShortOfSpace = true,
+                _isOutOfSpace = true,
+            };
             if (RoomIn(log.Current) < 0) { throw; }
-            log._free.AddRange(settled.Free);
+            log._free.AddRange(durable.Free);
             log._file = files.Open(log.Current.Path, OpenMode.ReadWrite);
         }
         catch

@@ -34,7 +34,7 @@ internal static partial class PlantedBugs
     private static ImmutableArray<PlantedBug> InEngine =>
     [
         new("new-table-is-not-synced", 10, "TableWriter.Finish", "_file.Sync();", "") { Scenario = "recovery" },
-        new("new-table-has-no-durable-name", 10, "TableOutputs.Finish", "if (Begun > 0) { context.Files.SyncDirectory(context.Directory); }", "") { Scenario = "recovery" },
+        new("new-table-has-no-durable-name", 10, "TableOutputs.Finish", "if (UsedNumbers > 0) { context.Files.SyncDirectory(context.Directory); }", "") { Scenario = "recovery" },
         new("manifest-edit-is-not-synced", 10, "ManifestWriter.Append", "file.Write(_end, _buffer.Written);\nfile.Sync();", "file.Write(_end, _buffer.Written);") { Scenario = "recovery" },
         new("manifest-renamed-before-sync", 10, "ManifestWriter.Replace", "file.Sync();\nfiles.Rename(path, FinalPath);", "files.Rename(path, FinalPath);") { Scenario = "recovery" },
         new("manifest-renamed-without-directory-sync", 10, "ManifestWriter.Replace",

@@ -18,9 +18,9 @@ namespace Quorate.Storage.Engine;
 public sealed class BlockCache
 {
     private const int ShardCount = 16; // Partitions with their own locks. They are unrelated to Raft shards.
-    private const int MaxLentPart = 4; // Record caches may borrow at most a quarter of the capacity.
-    private const int KeptPart = 4; // Yield leaves the cache at least a quarter of what is not lent.
-    private const int ReservedPart = 8;
+    private const int MaxLentDivisor = 4; // Record caches may borrow at most a quarter of the capacity.
+    private const int MinKeptDivisor = 4; // Yield leaves the cache at least a quarter of what is not lent.
+    private const int ReserveDivisor = 8;
     private const ulong ReservedFile = 1UL << 63; // Set in the file ids of engines that use the reserve.
     private const int MaxChances = 3;
     private const int ScorePerMiss = 16; // A hit subtracts 1, so the score grows above a miss rate of 1 in 17.
@@ -82,7 +82,7 @@ public sealed class BlockCache
     /// <summary>True while the recent miss rate is high enough to make prefetching from disk worthwhile.</summary>
     public bool MissesOften => _missScore >= HighMissScore;
 
-    private long ShardBudget => Math.Max(_bytes - _lent - _yielded, (_bytes - _lent) / KeptPart) / ShardCount;
+    private long ShardBudget => Math.Max(_bytes - _lent - _yielded, (_bytes - _lent) / MinKeptDivisor) / ShardCount;
 
     /// <summary>
     /// Shrinks the cache by this many bytes below its capacity, but to no less than a quarter. Each call replaces the
@@ -103,7 +103,7 @@ public sealed class BlockCache
     {
         using (Exclusive.Enter(_gate))
         {
-            if (now > before && _lent - before + now > _bytes / MaxLentPart) { return false; }
+            if (now > before && _lent - before + now > _bytes / MaxLentDivisor) { return false; }
             _lent += now - before;
             foreach (Shard shard in _shards) { shard.Budget = ShardBudget; }
             return true;
@@ -118,11 +118,11 @@ public sealed class BlockCache
 
     // Returns the block with a reference for the caller, or null. A background job's lookup counts as neither a hit nor
     // a miss, and gives the block no further chance.
-    internal Block? Find(ulong file, long offset, bool isPassed = false)
+    internal Block? Find(ulong file, long offset, bool isForJob = false)
     {
         var key = new BlockKey(file, offset);
-        Block? found = ShardOf(key).Find(key, isPassed);
-        if (isPassed) { return found; }
+        Block? found = ShardOf(key).Find(key, isForJob);
+        if (isForJob) { return found; }
         int score = _missScore;
         if (found is null) { _missScore = Math.Min(score + ScorePerMiss, MaxMissScore); }
         else if (score > 0) { _missScore = score - 1; }
@@ -208,18 +208,18 @@ public sealed class BlockCache
             using (Exclusive.Enter(_gate)) { return _slotOf.ContainsKey(key); }
         }
 
-        public Block? Find(BlockKey key, bool isPassed)
+        public Block? Find(BlockKey key, bool isForJob)
         {
             using (Exclusive.Enter(_gate))
             {
                 if (!_slotOf.TryGetValue(key, out int at))
                 {
-                    if (!isPassed) { Misses++; }
+                    if (!isForJob) { Misses++; }
                     return null;
                 }
 
                 ref Slot slot = ref CollectionsMarshal.AsSpan(_slots)[at];
-                if (!isPassed)
+                if (!isForJob)
                 {
                     Hits++;
                     slot.Chances = Math.Min(slot.Chances + 1, MaxChances);
@@ -266,7 +266,7 @@ public sealed class BlockCache
         private void EvictOne()
         {
             Span<Slot> slots = CollectionsMarshal.AsSpan(_slots);
-            bool sparesReserve = _reservedBytes <= Budget / ReservedPart && _reservedBytes < Bytes;
+            bool sparesReserve = _reservedBytes <= Budget / ReserveDivisor && _reservedBytes < Bytes;
             while (true)
             {
                 _hand = _hand + 1 < slots.Length ? _hand + 1 : 0;

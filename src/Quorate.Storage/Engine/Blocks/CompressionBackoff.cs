@@ -14,7 +14,7 @@ internal sealed class CompressionBackoff
     public int Attempts { get; private set; }
 
     // True if the caller should try to compress its next block or value. It must then call Report.
-    public bool TakeTurn() => _skips-- <= 0;
+    public bool ShouldTry() => _skips-- <= 0;
 
     public void Report(bool hasShrunk)
     {

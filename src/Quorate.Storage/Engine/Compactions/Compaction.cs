@@ -77,10 +77,10 @@ internal sealed class Compaction
         // Range tombstones in higher levels also remove input records. They need not be copied to the outputs, because
         // their own levels keep them while older files lie below.
         KeyRanges above = RangesAbove();
-        if (!above.IsEmpty) { sources.Add(new LevelCursor([], BlockUse.Pass, above)); }
+        if (!above.IsEmpty) { sources.Add(new LevelCursor([], BlockUse.Sequential, above)); }
         foreach (TableFile table in _inputs[0])
         {
-            sources.Add(new LevelCursor([table], BlockUse.Pass, table.Ranges));
+            sources.Add(new LevelCursor([table], BlockUse.Sequential, table.Ranges));
             all = all.Union(table.Ranges);
         }
 
@@ -88,11 +88,11 @@ internal sealed class Compaction
         {
             if (level.IsEmpty) { continue; }
             KeyRanges deleted = TableSet.RangesOf(level);
-            sources.Add(new LevelCursor(level, BlockUse.Pass, deleted));
+            sources.Add(new LevelCursor(level, BlockUse.Sequential, deleted));
             all = all.Union(deleted);
         }
 
-        ranges = ToLevel == 0 ? all : all.Where(HidesSomething);
+        ranges = ToLevel == 0 ? all : all.Where(OverlapsLowerLevel);
         return new([.. sources]);
     }
 
@@ -131,7 +131,7 @@ internal sealed class Compaction
     }
 
     // True if a file below the target level overlaps the range.
-    private bool HidesSomething(KeyRange range)
+    private bool OverlapsLowerLevel(KeyRange range)
     {
         foreach (ImmutableArray<TableFile> level in _others.AsSpan()[(ToLevel + 1)..])
         {

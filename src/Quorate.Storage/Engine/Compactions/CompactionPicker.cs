@@ -12,7 +12,7 @@ internal static class CompactionPicker
     // Level 0 is compacted within itself if each of its bytes would rewrite more than this many bytes of the base
     // level.
     private const int MaxRewriteFactor = 4;
-    private const int OverheadPart = 16; // PickFiles adds 1/16 of FileBytes to the cost of each group of files.
+    private const int OverheadDivisor = 16; // PickFiles adds 1/16 of FileBytes to the cost of each group of files.
 
     // Returns the compaction of the level with the highest score, or null if no level has reached its target.
     public static Compaction? Pick(TableSet tables, EngineOptions options)
@@ -75,7 +75,7 @@ internal static class CompactionPicker
 
     // Picks a file with deleted ranges, if such ranges cover records that point to a large part of the value files.
     // Compacting it drops those pointers, so that the values can be freed.
-    public static Compaction? PickHiding(TableSet tables)
+    public static Compaction? PickForHiddenValues(TableSet tables)
     {
         for (int level = 0; tables.HidesValues && (level == 0 || !tables.IsLowest(level)); level++)
         {
@@ -86,7 +86,7 @@ internal static class CompactionPicker
     }
 
     // Picks bottom files that newer deleted ranges mostly hide, to rewrite them without the hidden records.
-    public static Compaction? PickHidden(TableSet tables) =>
+    public static Compaction? PickMostlyHidden(TableSet tables) =>
         tables.MostlyHidden.IsEmpty ? null : Merge(tables, TableSet.Bottom, tables.MostlyHidden, TableSet.Bottom);
 
     private static Compaction Rewrite(TableSet tables, int level, TableFile file)
@@ -115,7 +115,7 @@ internal static class CompactionPicker
         int toLevel = NextUsed(tables, 0, shape.Base);
         if (tables.Level0Runs < options.Level0Files)
         {
-            return LoneFile(tables, options, toLevel) ?? MergeTouched(tables, tables.Levels[0], toLevel);
+            return FindTrivialMove(tables, options, toLevel) ?? MergeTouched(tables, tables.Levels[0], toLevel);
         }
 
         Compaction down = MergeTouched(tables, Deepest(tables), toLevel);
@@ -124,7 +124,7 @@ internal static class CompactionPicker
     }
 
     // Finds a large file that overlaps no other, as ascending keys produce. It can move down without being rewritten.
-    private static Compaction? LoneFile(TableSet tables, EngineOptions options, int toLevel)
+    private static Compaction? FindTrivialMove(TableSet tables, EngineOptions options, int toLevel)
     {
         foreach (TableFile table in tables.Levels[0])
         {
@@ -179,7 +179,7 @@ internal static class CompactionPicker
         for (int first = 0; first < upper.Length; first++)
         {
             int at = TableSet.FirstNotBefore(lower, upper[first].Info.Smallest);
-            long rewritten = groupBytes / OverheadPart;
+            long rewritten = groupBytes / OverheadDivisor;
             long bytes = 0;
             long weight = 0;
             for (int last = first; last < upper.Length; last++)

@@ -45,7 +45,7 @@ internal static class HiddenRecords
         if (!table.Values.IsEmpty || !above.Overlaps(table.Info.Smallest, table.Info.End)) { return false; }
         try
         {
-            (int all, int hidden) = table.CountParts(above.Contains);
+            (int all, int hidden) = table.CountRootEntries(above.Contains);
             return hidden > all / 2;
         }
         catch (Exception failure) when (failure is DiskException or CorruptFileException)

@@ -15,7 +15,7 @@ internal static class HiddenValues
     public static long Estimate(TableSet tables)
     {
         if (tables.RangeHull.IsEmpty || tables.Values.Bytes == 0) { return 0; }
-        var cursor = new TableCursor(BlockUse.Pass);
+        var cursor = new TableCursor(BlockUse.Sequential);
         long hidden = 0;
         KeyRanges above = KeyRanges.None;
         try

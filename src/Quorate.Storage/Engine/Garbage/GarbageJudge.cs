@@ -31,7 +31,7 @@ internal sealed class GarbageJudge : IDisposable
     private readonly EngineKeys _keys;
     private readonly ICompactionFilter? _filter;
     private readonly MergingCursor _newer;
-    private readonly ByteWriter _shown = new(); // The last key that the filter has seen.
+    private readonly ByteWriter _lastFiltered = new(); // The last key that the filter has seen.
     private int _near; // The search hint for _hidden.
 
     /// <param name="view">The memtables and tables.</param>
@@ -55,7 +55,7 @@ internal sealed class GarbageJudge : IDisposable
         try
         {
             rows.SeekBefore(key);
-            Show(rows);
+            FeedFilter(rows);
         }
         finally
         {
@@ -81,7 +81,7 @@ internal sealed class GarbageJudge : IDisposable
         for (int steps = 0; _newer.IsValid && _newer.Key.SequenceCompareTo(key) < 0; steps++)
         {
             if (steps == MaxSteps && _filter is not null) { _newer.SeekBefore(key); }
-            Show(_newer);
+            FeedFilter(_newer);
             if (steps < MaxSteps) { _newer.Next(); }
             else { _newer.Seek(key); }
         }
@@ -91,16 +91,16 @@ internal sealed class GarbageJudge : IDisposable
 
     // Passes a record of another file or memtable to the compaction filter, and ignores the answer. A filter has state,
     // and may drop a record because of the preceding one, such as a newer version of the same user key.
-    private void Show(SourceCursor other)
+    private void FeedFilter(SourceCursor other)
     {
         if (_filter is null || !other.IsValid || other.IsTombstone) { return; }
-        if (other.Key.SequenceCompareTo(_shown.Written) > 0) { Keeps(other, isAlone: false); }
+        if (other.Key.SequenceCompareTo(_lastFiltered.Written) > 0) { Keeps(other, isAlone: false); }
     }
 
     private bool Keeps(SourceCursor record, bool isAlone)
     {
-        _shown.Clear();
-        _shown.Raw(record.Key);
+        _lastFiltered.Clear();
+        _lastFiltered.Raw(record.Key);
         return _filter!.Keep(record.Key, record.Head.Bytes, isAlone);
     }
 

@@ -39,7 +39,7 @@ internal sealed class PurgeJob(
             hidden = hidden.Union(tables.Ranges[run].Within(table.Info.Smallest, table.Info.End));
         }
 
-        var rows = new TableCursor(BlockUse.Pass);
+        var rows = new TableCursor(BlockUse.Sequential);
         MergingCursor newer = view.State.OpenNewest(level == 0 ? run : 0, view.Sequence);
         try
         {

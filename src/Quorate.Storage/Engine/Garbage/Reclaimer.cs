@@ -13,23 +13,23 @@ namespace Quorate.Storage.Engine;
 internal sealed class Reclaimer(EngineOptions options)
 {
     // A file is rewritten when 1/divisor of it is garbage. The less busy the engine is, the larger the divisor.
-    private const int MinPart = 2;
-    private const int LargeValuePart = 4;
-    private const int IdlePart = 8;
-    private const int MaxPart = 32;
+    private const int BusyDivisor = 2;
+    private const int LargeValueDivisor = 4;
+    private const int IdleDivisor = 8;
+    private const int MaxDivisor = 32;
     private const int SmallStoreFiles = 16;
-    private const int MaxLooksAfterPut = 32; // A single put is enough for a pass after this many calls of Begin.
+    private const int MaxChecksAfterPut = 32; // A single put is enough for a pass after this many calls of Begin.
 
     private readonly Queue<ulong> _victims = []; // The numbers of the tables to purge.
     private readonly ValueCollector _values = new(options);
     private Step _step; // It is Step.Wait if and only if a survey is running.
     private LogIndex _flushThrough;
-    private int _part = MaxPart;
+    private int _divisor = MaxDivisor;
     private long _surveyedBytes; // The size on disk when the last survey started.
     private long _puts; // Since the last pass began.
     private long _suspectedBytes; // An estimate of the garbage that those puts have left.
     private ulong _surveys;
-    private bool _isWanted = true; // A pass is due. Initially true, because garbage survives a restart.
+    private bool _isPassDue = true; // A pass is due. Initially true, because garbage survives a restart.
     private bool _isShortOfSpace;
     private bool _hasMergeFailed;
     private bool _hasCollectionFailed;
@@ -60,7 +60,7 @@ internal sealed class Reclaimer(EngineOptions options)
     public bool Avoid(ulong valueFile) => _values.Avoid(valueFile);
 
     /// <summary>Records that rows were deleted, or that the compaction filter may drop more than before.</summary>
-    public void NoteGarbage() => _isWanted = true;
+    public void NoteGarbage() => _isPassDue = true;
 
     /// <summary>Records a put, which may have replaced a larger row.</summary>
     public void NotePut() => _puts++;
@@ -83,7 +83,7 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <summary>
     /// Records the end of a compaction. After a failure, purges go first, because they need less space.
     /// </summary>
-    public void Merged(bool failed) => (_hasMergeFailed, _isWanted) = (failed, _isWanted || failed);
+    public void Merged(bool failed) => (_hasMergeFailed, _isPassDue) = (failed, _isPassDue || failed);
 
     /// <summary>True if compactions must wait for the current pass.</summary>
     public bool GoesFirst(int pressure) => _hasMergeFailed || (_isShortOfSpace && pressure < 500);
@@ -97,37 +97,37 @@ internal sealed class Reclaimer(EngineOptions options)
     {
         // Assume that each put replaced a row of average size. Every call adds the same puts again, so that even a
         // single put eventually triggers a pass.
-        long replaced = Math.Max(stored / Math.Max(1, records), 1 + (options.MinGarbageBytes / MaxLooksAfterPut));
+        long replaced = Math.Max(stored / Math.Max(1, records), 1 + (options.MinGarbageBytes / MaxChecksAfterPut));
         _suspectedBytes += (long)Int128.Min(options.MinGarbageBytes, (Int128)_puts * replaced);
-        _isWanted |= _puts > 0 && _suspectedBytes >= options.MinGarbageBytes && written < options.MemTableBytes;
+        _isPassDue |= _puts > 0 && _suspectedBytes >= options.MinGarbageBytes && written < options.MemTableBytes;
 
         // Under load, size-triggered compactions drop garbage anyway, and a purge would duplicate their work.
         bool isBusy = !isShortOfSpace && written >= options.MemTableBytes / 64;
-        _part = isBusy ? (written >= options.MemTableBytes ? MinPart : 4)
-            : isShortOfSpace || stored <= (long)SmallStoreFiles * options.FileBytes ? MaxPart : IdlePart;
-        _isWanted |= (isShortOfSpace && !_isShortOfSpace) || (isBusy && IsUnderWay);
+        _divisor = isBusy ? (written >= options.MemTableBytes ? BusyDivisor : 4)
+            : isShortOfSpace || stored <= (long)SmallStoreFiles * options.FileBytes ? MaxDivisor : IdleDivisor;
+        _isPassDue |= (isShortOfSpace && !_isShortOfSpace) || (isBusy && IsUnderWay);
         if (isShortOfSpace && !_isShortOfSpace) { _values.Abandon(); }
         (_isShortOfSpace, _hasCollectionFailed) = (isShortOfSpace, false);
         if (_step == Step.Flush)
         {
             // Stop waiting for the flush, which may need the space that a purge would free.
-            (_step, _isWanted) = (Step.SurveyFiles, true);
+            (_step, _isPassDue) = (Step.SurveyFiles, true);
         }
-        else if (_step == Step.None && _isWanted)
+        else if (_step == Step.None && _isPassDue)
         {
-            (_isWanted, _puts, _suspectedBytes) = (isBusy, 0, 0);
+            (_isPassDue, _puts, _suspectedBytes) = (isBusy, 0, 0);
             if (stored >= options.MinGarbageBytes) { _step = Step.SurveyAll; }
         }
     }
 
     /// <summary>Returns the survey that is due, or null.</summary>
-    public (bool WithMemory, int Part, ulong Seed)? NextSurvey(LogIndex flushed, long diskBytes)
+    public (bool WithMemory, int Divisor, ulong Seed)? NextSurvey(LogIndex flushed, long diskBytes)
     {
         bool isDue = _step is Step.SurveyAll or Step.SurveyFiles || (_step == Step.Flush && flushed >= _flushThrough);
         if (!isDue) { return null; }
         bool withMemory = _step == Step.SurveyAll;
         (_step, _surveyedBytes) = (Step.Wait, diskBytes);
-        return (withMemory, _part, ++_surveys);
+        return (withMemory, _divisor, ++_surveys);
     }
 
     /// <summary>Takes the result of a survey. Returns true if the engine has to flush what it has applied.</summary>
@@ -136,7 +136,7 @@ internal sealed class Reclaimer(EngineOptions options)
         Invariant.Holds(_step == Step.Wait, $"a survey ends in step {_step}");
         if (failed)
         {
-            (_step, _isWanted) = (Step.None, true);
+            (_step, _isPassDue) = (Step.None, true);
             return false;
         }
 
@@ -172,7 +172,7 @@ internal sealed class Reclaimer(EngineOptions options)
             }
         }
 
-        if (NextCollection(tables, _part) is { } collection) { return collection; }
+        if (NextCollection(tables, _divisor) is { } collection) { return collection; }
         bool hasShrunk = tables.DiskBytes <= _surveyedBytes - options.MinGarbageBytes;
         _step = hasShrunk ? Step.SurveyFiles : Step.None;
         _hasCollectionFailed &= !hasShrunk;
@@ -181,12 +181,12 @@ internal sealed class Reclaimer(EngineOptions options)
 
     /// <summary>As <see cref="NextPurge"/>, but returns only purges that collect value files.</summary>
     public (TableFile Table, int Level, ImmutableArray<ulong> Evacuated)? NextCollection(
-        TableSet tables, int part = MinPart)
+        TableSet tables, int divisor = BusyDivisor)
     {
         // Bulk values, such as Kafka batches, are mostly deleted in the order of writing, so their files empty
         // themselves. Other separated ("large") values are not, so they are collected sooner.
-        if (tables.HasLargeValues) { part = Math.Max(part, _isThorough ? IdlePart : LargeValuePart); }
-        if (_hasCollectionFailed || _values.Next(tables, part, LacksSpace) is not { } next)
+        if (tables.HasLargeValues) { divisor = Math.Max(divisor, _isThorough ? IdleDivisor : LargeValueDivisor); }
+        if (_hasCollectionFailed || _values.Next(tables, divisor, LacksSpace) is not { } next)
         {
             _isThorough = false;
             return null;
@@ -199,7 +199,7 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <summary>Records the end of a purge. After a failure the next table is tried, which may free space.</summary>
     public void Purged(bool failed)
     {
-        _isWanted |= failed;
+        _isPassDue |= failed;
         if (!_isCollecting) { _victims.Dequeue(); }
         else if (failed)
         {

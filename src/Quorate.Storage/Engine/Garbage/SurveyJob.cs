@@ -9,9 +9,9 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 /// <param name="context">The engine's context.</param>
 /// <param name="view">The memtables and tables to sample. The job disposes it.</param>
-/// <param name="part">The threshold: at least 1/part of the bytes must be garbage.</param>
+/// <param name="divisor">The threshold: at least 1/divisor of the bytes must be garbage.</param>
 /// <param name="seed">The seed for the random choice of blocks.</param>
-internal sealed class SurveyJob(EngineContext context, ReadView view, int part, ulong seed) : EngineJob
+internal sealed class SurveyJob(EngineContext context, ReadView view, int divisor, ulong seed) : EngineJob
 {
     private const int MaxSamples = 256; // Blocks of the whole store, in the first sample.
     private const int MinSamples = 32;
@@ -44,7 +44,7 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int part, 
     {
         TableSet tables = view.State.Tables;
         long total = tables.Bytes + tables.ValueBytes;
-        long minInMemory = Math.Max(MinBytes, (total + _memoryBytes) / part);
+        long minInMemory = Math.Max(MinBytes, (total + _memoryBytes) / divisor);
         FoundInMemory = _memoryBytes >= minInMemory && _memoryBytes - LiveInMemory() >= minInMemory;
         KeyRanges hidden = KeyRanges.None;
         foreach (MemTable table in view.State.MemTables) { hidden = hidden.Union(table.ReadRanges()); }
@@ -52,7 +52,7 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int part, 
         {
             foreach (TableFile table in tables.Runs[run])
             {
-                Look(table, run, hidden, total);
+                SurveyTable(table, run, hidden, total);
                 if (_victims.Count == MaxVictims) { return; }
             }
 
@@ -62,7 +62,7 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int part, 
 
     internal override void ReleaseInputs() => view.Dispose();
 
-    private void Look(TableFile table, int run, KeyRanges hidden, long total)
+    private void SurveyTable(TableFile table, int run, KeyRanges hidden, long total)
     {
         long weight = table.Bytes + table.ValueBytes;
 
@@ -72,11 +72,11 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int part, 
 
         // A purge rewrites the table but not its separated values, so the table's own size is the cost. A table with
         // large values needs more garbage, because a value file is collected only when much of it is unreferenced.
-        long worthwhile = Math.Max(minBytes, Math.Max(table.Bytes, table.LevelBytes / 2) / part);
+        long worthwhile = Math.Max(minBytes, Math.Max(table.Bytes, table.LevelBytes / 2) / divisor);
         long blockBytes = 1 + (table.Length / (long)Math.Max(1, table.Properties.DataBlocks));
         long stride = 1 + (total / Math.Clamp(context.Options.FileBytes / blockBytes, MinSamples, MaxSamples));
         int first = (int)Math.Min(TableSamples, (weight + _random.Between(0, stride - 1)) / stride);
-        bool isSuspect = IsCutByRanges(table, hidden, worthwhile, weight)
+        bool isSuspect = RangesCoverEnough(table, hidden, worthwhile, weight)
             || (first > 0 && 2 * Estimate(table, run, hidden, first).Dead >= worthwhile);
         if (!isSuspect) { return; }
         int samples = (int)Math.Clamp(weight / (2 * MinBytes), TableSamples, MaxTableSamples);
@@ -86,10 +86,10 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int part, 
 
     // Estimates whether range tombstones cover enough of the table. It tests only the keys of the index root, which is
     // in memory, so it can find a deletion that the first sample would miss.
-    private static bool IsCutByRanges(TableFile table, KeyRanges hidden, long worthwhile, long weight)
+    private static bool RangesCoverEnough(TableFile table, KeyRanges hidden, long worthwhile, long weight)
     {
         if (!hidden.Overlaps(table.Info.Smallest, table.Info.End)) { return false; }
-        (int all, int passing) = table.CountParts(hidden.Contains);
+        (int all, int passing) = table.CountRootEntries(hidden.Contains);
         return passing > 0 && 2 * weight / all * passing >= worthwhile;
     }
 

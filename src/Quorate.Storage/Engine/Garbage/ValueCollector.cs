@@ -10,12 +10,12 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 internal sealed class ValueCollector(EngineOptions options)
 {
-    private const int RoundPart = 8; // A round normally copies up to an eighth of the live values.
-    private const int SmallPart = 4; // A file below a quarter of the target size is merged with others.
+    private const int RoundDivisor = 8; // A round normally copies up to an eighth of the live values.
+    private const int SmallDivisor = 4; // A file below a quarter of the target size is merged with others.
     private const int MaxGatheredFiles = 16; // One compaction may copy this many times the target size.
 
     // The last arguments for which Next found no work.
-    private (TableSet Tables, int Part, bool IsShortOfSpace)? _settled;
+    private (TableSet Tables, int Divisor, bool IsShortOfSpace)? _withoutWork;
     private ImmutableArray<ulong> _toErase = []; // Sorted numbers of the files that MarkGarbage has marked.
 
     /// <summary>The sorted numbers of the files of the current round.</summary>
@@ -30,7 +30,7 @@ internal sealed class ValueCollector(EngineOptions options)
     /// Returns the sorted numbers of the files whose values a compaction copies into new, larger files. This limits the
     /// total number of value files and the number that one table points into. Both would otherwise grow with the store.
     /// </summary>
-    public static ImmutableArray<ulong> GatheredBy(
+    public static ImmutableArray<ulong> FilesToCopy(
         Compaction compaction, EngineOptions options, ImmutableSortedSet<ulong> damaged)
     {
         var uses = new SortedDictionary<ulong, ValueUse>();
@@ -47,7 +47,7 @@ internal sealed class ValueCollector(EngineOptions options)
         long bytes = 0;
         foreach (ValueUse use in uses.Values.OrderBy(static use => use.Bytes))
         {
-            bool isSmall = use.Length < options.FileBytes / SmallPart || use.Bytes < minShare;
+            bool isSmall = use.Length < options.FileBytes / SmallDivisor || use.Bytes < minShare;
             if (!isSmall || bytes >= (long)MaxGatheredFiles * options.FileBytes) { continue; }
             chosen.Add(use);
             bytes += use.Bytes;
@@ -63,12 +63,12 @@ internal sealed class ValueCollector(EngineOptions options)
         return [.. chosen.Select(static use => use.File).Order()];
     }
 
-    /// <summary>Returns the table to purge next, or null. A round starts when 1/part of all bytes is dead.</summary>
-    public (TableFile Table, int Level)? Next(TableSet tables, int part, bool isShortOfSpace)
+    /// <summary>Returns the table to purge next, or null. A round starts when 1/divisor of all bytes is dead.</summary>
+    public (TableFile Table, int Level)? Next(TableSet tables, int divisor, bool isShortOfSpace)
     {
-        if (_settled == (tables, part, isShortOfSpace)) { return null; }
-        if (!HoldersOf(tables, Files).Any()) { Files = Choose(tables, part, isShortOfSpace); }
-        _settled = Files.IsEmpty ? (tables, part, isShortOfSpace) : null;
+        if (_withoutWork == (tables, divisor, isShortOfSpace)) { return null; }
+        if (!HoldersOf(tables, Files).Any()) { Files = Choose(tables, divisor, isShortOfSpace); }
+        _withoutWork = Files.IsEmpty ? (tables, divisor, isShortOfSpace) : null;
         return Files.IsEmpty ? null : HoldersOf(tables, Files).First();
     }
 
@@ -90,7 +90,7 @@ internal sealed class ValueCollector(EngineOptions options)
         }
 
         if (files.Count == 0) { _toErase = []; }
-        (Files, _settled) = ([.. files], null);
+        (Files, _withoutWork) = ([.. files], null);
         return files.Count > 0;
     }
 
@@ -101,26 +101,26 @@ internal sealed class ValueCollector(EngineOptions options)
     public bool Avoid(ulong file)
     {
         if (Damaged.Contains(file)) { return false; }
-        (Damaged, Files, _settled) = (Damaged.Add(file), [], null);
+        (Damaged, Files, _withoutWork) = (Damaged.Add(file), [], null);
         return true;
     }
 
     /// <summary>Tries the damaged files again, because their damaged values may be dead by now.</summary>
-    public void ForgetDamage() => (Damaged, _settled) = ([], null);
+    public void ForgetDamage() => (Damaged, _withoutWork) = ([], null);
 
-    private long RoundBytes(TableSet tables) => Math.Max(2L * options.FileBytes, tables.ValueBytes / RoundPart);
+    private long RoundBytes(TableSet tables) => Math.Max(2L * options.FileBytes, tables.ValueBytes / RoundDivisor);
 
     // Chooses the files of a round. It doubles the round until the freed bytes justify rewriting the tables, which may
     // hold many small rows. If disk space is low, it starts with a smaller round and stops at about the normal size.
-    private ImmutableArray<ulong> Choose(TableSet tables, int part, bool isShortOfSpace)
+    private ImmutableArray<ulong> Choose(TableSet tables, int divisor, bool isShortOfSpace)
     {
         long usual = RoundBytes(tables);
         long maxLive = isShortOfSpace ? usual : Math.Max(usual, tables.ValueBytes);
         for (long live = isShortOfSpace ? options.FileBytes / 4 : usual; live < 2 * maxLive; live *= 2)
         {
             (ImmutableArray<ulong> files, long dead) =
-                tables.Values.Sparsest(part, options.MinGarbageBytes, live, Damaged);
-            if (HoldersOf(tables, files).Sum(static holder => holder.Table.Bytes) / part <= dead) { return files; }
+                tables.Values.Sparsest(divisor, options.MinGarbageBytes, live, Damaged);
+            if (HoldersOf(tables, files).Sum(static holder => holder.Table.Bytes) / divisor <= dead) { return files; }
         }
 
         return [];

@@ -513,7 +513,7 @@ internal sealed unsafe class MemTableCursor(MemTable table, ulong sequence, bool
 
     public override bool HidesOlder => hidesOlder;
 
-    public override bool Pass(SourceCursor older, bool isForward)
+    public override bool TrySkipRange(SourceCursor older, bool isForward)
     {
         ReadOnlySpan<byte> key = older.Key;
         if (!hidesOlder || IsInGap(key)) { return false; }

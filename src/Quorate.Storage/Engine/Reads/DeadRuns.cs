@@ -131,7 +131,7 @@ internal sealed class DeadRunCursor(DeadRuns runs) : SourceCursor
     {
     }
 
-    public override bool Pass(SourceCursor older, bool isForward)
+    public override bool TrySkipRange(SourceCursor older, bool isForward)
     {
         ReadOnlySpan<byte> key = older.Key;
         if (_isBetween && (_before is null || key.SequenceCompareTo(_before.Run.Upper) >= 0)

@@ -83,7 +83,7 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
 
             _isForward = true;
         }
-        else if (TryNextAlone()) { return; }
+        else if (TryNextInSameSource()) { return; }
 
         SourceCursor current = sources[_current];
         for (int i = 0; i < sources.Length; i++)
@@ -125,7 +125,7 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
     /// </summary>
     public bool TrySkipDeleted()
     {
-        if (PassesHidden()) { ChooseNearest(); }
+        if (TrySkipHidden()) { ChooseNearest(); }
         else if (!IsTombstone) { return false; }
         else if (_isForward) { Next(); }
         else { Previous(); }
@@ -148,30 +148,30 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
     // The fast path of Next. With ascending keys, as in a queue, one source supplies many consecutive records, and each
     // is compared only with the second smallest source. Returns false, and does not move, if another source has the
     // current key.
-    private bool TryNextAlone()
+    private bool TryNextInSameSource()
     {
         SourceCursor current = sources[_current];
         ReadOnlySpan<byte> second = _second < 0 ? default : sources[_second].Key;
         if (!_isAlone && _second >= 0 && second.SequenceEqual(current.Key)) { return false; }
         current.Next();
         _isAlone = current.IsValid && (_second < 0 || current.Key.SequenceCompareTo(second) < 0);
-        if (!_isAlone || (!showsHidden && PassesHidden())) { Choose(); }
+        if (!_isAlone || (!showsHidden && TrySkipHidden())) { Choose(); }
         return true;
     }
 
     private void Choose()
     {
         do { ChooseNearest(); }
-        while (!showsHidden && PassesHidden());
+        while (!showsHidden && TrySkipHidden());
     }
 
-    private bool PassesHidden() => MayBeHidden && PassDeleted(sources[_current]);
+    private bool TrySkipHidden() => MayBeHidden && TrySkipDeletedRange(sources[_current]);
 
-    private bool PassDeleted(SourceCursor source)
+    private bool TrySkipDeletedRange(SourceCursor source)
     {
         for (int newer = _hiding; newer < _current; newer++)
         {
-            if (sources[newer].Pass(source, _isForward)) { return true; }
+            if (sources[newer].TrySkipRange(source, _isForward)) { return true; }
         }
 
         return false;

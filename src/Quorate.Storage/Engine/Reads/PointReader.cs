@@ -136,7 +136,10 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
         Invariant.Holds(from.StartsWith(prefix), $"from is {from.Length} bytes and does not start with the prefix of {prefix.Length}");
         counter?.Add(1);
         _headOf = default;
-        if (state.HasRangesIn(prefix, sequence)) { return TryWalkToFirst(store, prefix, from, out key, out head); }
+        if (state.HasRangesIn(prefix, sequence))
+        {
+            return TryFindFirstByCursor(store, prefix, from, out key, out head);
+        }
         for (int skips = 0; skips < MaxSkips; skips++)
         {
             bool isThere = TryFindFirst(
@@ -151,7 +154,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
             from = _from.Written;
         }
 
-        return TryWalkToFirst(store, prefix, from, out key, out head);
+        return TryFindFirstByCursor(store, prefix, from, out key, out head);
     }
 
     // Starts an asynchronous read of the block in the newest run that may have the prefix. Callers look up either a
@@ -221,7 +224,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
 
     // The slow path, for prefixes with range tombstones or many point tombstones. The first key of a memtable or run
     // may be deleted by a newer range, which a cursor handles. A cursor also skips ranges known to be deleted.
-    private bool TryWalkToFirst(
+    private bool TryFindFirstByCursor(
         IStoreReader store, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from,
         out ReadOnlySpan<byte> key, out ValueHead head)
     {

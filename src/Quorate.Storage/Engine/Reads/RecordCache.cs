@@ -20,7 +20,7 @@ internal sealed class RecordCache
 {
     public const long MinBytes = 1024 * 1024;
 
-    private const int PartCount = 16; // Reduces lock contention.
+    private const int PartitionCount = 16; // Reduces lock contention.
     private const int LineBytes = 64; // A CPU cache line.
     private const int Ways = 8;       // Slots per bucket, which fill one cache line.
 
@@ -30,7 +30,7 @@ internal sealed class RecordCache
     private const int BytesPerMark = 256; // Ring bytes per mark. The marks should stay in the CPU cache.
     private const int StartBytes = 4; // The leading bytes of a key, which identify the type of row.
 
-    private readonly Part[] _parts = new Part[PartCount];
+    private readonly Partition[] _partitions = new Partition[PartitionCount];
     private readonly ulong[] _written; // By mark: the sequence number of the last write.
 
     // By a hash of a key's first bytes: the sequence number of the last range deletion.
@@ -44,7 +44,7 @@ internal sealed class RecordCache
         Bytes = bytes;
         _since = sequence;
         _written = new ulong[bytes / BytesPerMark];
-        for (int i = 0; i < PartCount; i++) { _parts[i] = new Part((int)(bytes / PartCount)); }
+        for (int i = 0; i < PartitionCount; i++) { _partitions[i] = new Partition((int)(bytes / PartitionCount)); }
     }
 
     /// <summary>The capacity for records.</summary>
@@ -55,7 +55,7 @@ internal sealed class RecordCache
     public (int Lookups, int Avoidable, int Added) TakeCounts()
     {
         (int lookups, int avoidable, int added) = (0, 0, 0);
-        foreach (Part part in _parts) { part.TakeCounts(ref lookups, ref avoidable, ref added); }
+        foreach (Partition partition in _partitions) { partition.TakeCounts(ref lookups, ref avoidable, ref added); }
         return (lookups, avoidable, added);
     }
 
@@ -82,13 +82,13 @@ internal sealed class RecordCache
     /// <param name="value">The value.</param>
     public bool TryGet(ulong hash, ulong sequence, ReadOnlySpan<byte> key, Copies copies, out ReadOnlySpan<byte> value)
     {
-        Part part = _parts[hash >> 60];
-        using (Exclusive.Enter(part))
+        Partition partition = _partitions[hash >> 60];
+        using (Exclusive.Enter(partition))
         {
             // The mark is read under the lock. A reader that added a newer record had seen its write, so this thread
             // sees that write too.
             ulong written = LastWrite(hash, key);
-            if (part.TryFind(hash, key, written, out ulong readAt, out ReadOnlySpan<byte> found)
+            if (partition.TryFind(hash, key, written, out ulong readAt, out ReadOnlySpan<byte> found)
                 && written <= readAt && written <= sequence)
             {
                 value = copies.Add(found);
@@ -105,11 +105,11 @@ internal sealed class RecordCache
     /// </summary>
     public void Add(ulong hash, ulong sequence, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        Part part = _parts[hash >> 60];
-        if (key.Length + value.Length > part.MaxRecordBytes) { return; }
-        using (Exclusive.Enter(part))
+        Partition partition = _partitions[hash >> 60];
+        if (key.Length + value.Length > partition.MaxRecordBytes) { return; }
+        using (Exclusive.Enter(partition))
         {
-            if (LastWrite(hash, key) <= sequence) { part.Add(hash, key, value, sequence); }
+            if (LastWrite(hash, key) <= sequence) { partition.Add(hash, key, value, sequence); }
         }
     }
 
@@ -117,7 +117,7 @@ internal sealed class RecordCache
     public void PrefetchBucket(ulong hash)
     {
         Prefetch(ref _written[MarkOf(hash)]);
-        Span<ulong> slots = _parts[hash >> 60].BucketOf(hash);
+        Span<ulong> slots = _partitions[hash >> 60].BucketOf(hash);
         Prefetch(ref slots[0]);
         Prefetch(ref slots[^1]); // An array is not aligned to cache lines.
     }
@@ -127,7 +127,7 @@ internal sealed class RecordCache
     /// </summary>
     public void PrefetchRecord(ulong hash)
     {
-        ReadOnlySpan<byte> record = _parts[hash >> 60].RecordOf(hash);
+        ReadOnlySpan<byte> record = _partitions[hash >> 60].RecordOf(hash);
         if (record.IsEmpty) { return; }
         for (int at = 0; at <= 2 * LineBytes && at < record.Length; at += LineBytes)
         {
@@ -157,7 +157,7 @@ internal sealed class RecordCache
 
     // Record: Head | key | value, aligned to 8 bytes. Slot: tag (24 bits) | the record's position in units of 8 bytes,
     // counted across all laps of the ring.
-    private sealed class Part(int bytes)
+    private sealed class Partition(int bytes)
     {
         private const int TagShift = 40;
         private const ulong AtMask = (1UL << TagShift) - 1;

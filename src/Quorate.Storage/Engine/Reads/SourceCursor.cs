@@ -48,7 +48,7 @@ internal abstract class SourceCursor
     public virtual bool HidesOlder => false;
 
     // If an older source's key lies in such a range, moves that source past the range with one seek and returns true.
-    public virtual bool Pass(SourceCursor older, bool isForward) => false;
+    public virtual bool TrySkipRange(SourceCursor older, bool isForward) => false;
 
     // Releases the cursor's references. It can be used again, which for a TableCursor requires On.
     public virtual void Release()

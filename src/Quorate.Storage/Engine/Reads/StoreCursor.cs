@@ -48,7 +48,7 @@ internal sealed class StoreCursor : ICursor
         RequireOpen();
         if (_lower.Length == 0) { _merged.SeekFirst(); }
         else { _merged.Seek(_lower); }
-        return Settle(isForward: true);
+        return SkipToLiveRow(isForward: true);
     }
 
     public bool SeekLast()
@@ -56,7 +56,7 @@ internal sealed class StoreCursor : ICursor
         RequireOpen();
         if (_upper.Length == 0) { _merged.SeekLast(); }
         else { _merged.SeekBefore(_upper); }
-        return Settle(isForward: false);
+        return SkipToLiveRow(isForward: false);
     }
 
     public bool Seek(ReadOnlySpan<byte> key)
@@ -64,7 +64,7 @@ internal sealed class StoreCursor : ICursor
         RequireOpen();
         if (key.SequenceCompareTo(_lower) <= 0) { return SeekFirst(); }
         _merged.Seek(key);
-        return Settle(isForward: true);
+        return SkipToLiveRow(isForward: true);
     }
 
     public bool SeekBefore(ReadOnlySpan<byte> key)
@@ -72,7 +72,7 @@ internal sealed class StoreCursor : ICursor
         RequireOpen();
         if (_upper.Length > 0 && key.SequenceCompareTo(_upper) >= 0) { return SeekLast(); }
         _merged.SeekBefore(key);
-        return Settle(isForward: false);
+        return SkipToLiveRow(isForward: false);
     }
 
     public bool Next()
@@ -80,7 +80,7 @@ internal sealed class StoreCursor : ICursor
         RequireOpen();
         if (!_isValid) { return false; }
         _merged.Next();
-        return Settle(isForward: true);
+        return SkipToLiveRow(isForward: true);
     }
 
     public bool Previous()
@@ -88,7 +88,7 @@ internal sealed class StoreCursor : ICursor
         RequireOpen();
         if (!_isValid) { return false; }
         _merged.Previous();
-        return Settle(isForward: false);
+        return SkipToLiveRow(isForward: false);
     }
 
     public void Dispose()
@@ -103,7 +103,7 @@ internal sealed class StoreCursor : ICursor
     private static InvalidOperationException NoKey() => new("the cursor stands on no key");
 
     // After a move, skips deleted rows in the same direction. Returns true if the cursor is on a row within the bounds.
-    private bool Settle(bool isForward)
+    private bool SkipToLiveRow(bool isForward)
     {
         _counter?.Add(1);
         _isValid = IsWithin(isForward);

@@ -279,7 +279,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         if (_path[level].BlockOffset == handle.Offset) { return; }
         try
         {
-            Block block = use == BlockUse.Pass && level == _depth
+            Block block = use == BlockUse.Sequential && level == _depth
                 ? _table!.ReadSequential(handle, _ahead ??= new())
                 : _table!.ReadBlock(handle, use);
             _path[level].Reset(block, _table.Path, handle.Offset);

@@ -13,7 +13,7 @@ internal enum BlockUse
     Scan,
 
     /// <summary>A job's sequential read. It reads ahead and does not fill the cache.</summary>
-    Pass,
+    Sequential,
 
     /// <summary>A job's random read. It does not read ahead or fill the cache.</summary>
     Sample,
@@ -127,7 +127,7 @@ internal sealed class TableFile : EngineFile
     public Block ReadBlock(BlockHandle handle, BlockUse use)
     {
         if (use == BlockUse.Check) { return ReadFromDisk(handle, "the block"); }
-        bool isForJob = use is BlockUse.Pass or BlockUse.Sample;
+        bool isForJob = use is BlockUse.Sequential or BlockUse.Sample;
         if (_cache.Find(_cacheFile, handle.Offset, isForJob) is { } known)
         {
             if (known.StoredLength == handle.Length) { return known; }
@@ -245,7 +245,7 @@ internal sealed class TableFile : EngineFile
 
     // The index root divides the file into parts of about equal size. Returns their number, and how many end with a key
     // that passes the test.
-    public (int All, int Passing) CountParts(KeyTest test)
+    public (int All, int Passing) CountRootEntries(KeyTest test)
     {
         var index = new BlockCursor();
         Root.Acquire();

@@ -34,7 +34,7 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     public KeyRanges Ranges { get; set; } = KeyRanges.None;
 
     // How many of the reserved numbers are in use. If the job fails, the files with those numbers are deleted.
-    public int Begun { get; private set; }
+    public int UsedNumbers { get; private set; }
 
     public List<TableFile> Tables { get; } = [];
 
@@ -44,7 +44,7 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     public long Bytes { get; private set; }
 
     // Without a spare number, the current output grows beyond its target size.
-    private bool HasSpareNumber => Begun + Skipped.Length - _passed < reserved;
+    private bool HasSpareNumber => UsedNumbers + Skipped.Length - _passed < reserved;
 
     // Registers an existing value file that added records may point into.
     public void AddSource(ValueFile file) => _values.Add(file);
@@ -103,11 +103,11 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
         if (_valueWriter?.Bytes >= context.Options.FileBytes && HasSpareNumber)
         {
             EndValues();
-            Begun++;
+            UsedNumbers++;
         }
 
         return _valueWriter ??=
-            new(context.Files, context.Directory, firstNumber + (ulong)Begun - 1, context.HashesValues);
+            new(context.Files, context.Directory, firstNumber + (ulong)UsedNumbers - 1, context.HashesValues);
     }
 
     private void EndValues()
@@ -139,7 +139,7 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     {
         while (_passed < Skipped.Length) { EndBefore(Skipped[_passed++].Info.End); }
         EndBefore(default);
-        if (Begun > 0) { context.Files.SyncDirectory(context.Directory); }
+        if (UsedNumbers > 0) { context.Files.SyncDirectory(context.Directory); }
         _values.Dispose();
     }
 
@@ -164,9 +164,10 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
 
     private TableWriter Begin()
     {
-        Invariant.Holds(Begun < reserved, $"a job needs more than its {reserved} file numbers from {firstNumber}");
+        Invariant.Holds(
+            UsedNumbers < reserved, $"a job needs more than its {reserved} file numbers from {firstNumber}");
         return new(
-            context.Files, context.Directory, firstNumber + (ulong)Begun++, context.Options, context.Keys, level,
+            context.Files, context.Directory, firstNumber + (ulong)UsedNumbers++, context.Options, context.Keys, level,
             mayHaveMore: !Ranges.IsEmpty || context.Keys.IsBulk is not null || context.SeparatesLargeValues
                 || _values.All.Any());
     }

@@ -63,17 +63,17 @@ internal sealed class TableSet : Shared
 
     public LiveValues Values { get; }
 
-    // The bytes in value files that newer deleted ranges hide. FindHiddenParts sets it.
+    // The bytes in value files that newer deleted ranges hide. AnalyzeForCompaction sets it.
     public long HiddenValueBytes { get; private set; }
 
     // True if those bytes justify a compaction: they exceed an eighth of the value files, and four times the size of
     // the tables that it might rewrite.
     public bool HidesValues => HiddenValueBytes > Math.Max(Values.Bytes / 8, 4 * Bytes);
 
-    // Adjacent bottom files that newer deleted ranges mostly hide. FindHiddenParts sets it.
+    // Adjacent bottom files that newer deleted ranges mostly hide. AnalyzeForCompaction sets it.
     public ImmutableArray<TableFile> MostlyHidden { get; private set; } = [];
 
-    // The files that a compaction of level 0 may skip. FindHiddenParts sets it.
+    // The files that a compaction of level 0 may skip. AnalyzeForCompaction sets it.
     public ImmutableArray<TableFile> Untouched { get; private set; } = [];
 
     // The files that newer deleted ranges cover entirely.
@@ -94,7 +94,7 @@ internal sealed class TableSet : Shared
     public long Records { get; }
 
     // True if no other set, and no job, has any of its tables.
-    public bool HoldsAlone => Levels.All(static level => level.All(static table => table.IsHeldBy(1)));
+    public bool IsSoleHolder => Levels.All(static level => level.All(static table => table.IsHeldBy(1)));
 
     // Reopens the files that Rest has closed.
     public void Wake()
@@ -163,7 +163,7 @@ internal sealed class TableSet : Shared
     }
 
     // Computes the inputs of the compaction picker that require reading files. It must run before the set is shared.
-    public void FindHiddenParts(EngineOptions options)
+    public void AnalyzeForCompaction(EngineOptions options)
     {
         HiddenValueBytes = HiddenValues.Estimate(this);
         MostlyHidden = HiddenRecords.Find(this, options.FileBytes / 4);
@@ -263,19 +263,19 @@ internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRa
     public override void SeekFirst()
     {
         if (To(0)) { _cursor.SeekFirst(); }
-        PassEmptyForward();
+        SkipEmptyForward();
     }
 
     public override void SeekLast()
     {
         if (To(tables.Length - 1)) { _cursor.SeekLast(); }
-        PassEmptyBackward();
+        SkipEmptyBackward();
     }
 
     public override void Seek(ReadOnlySpan<byte> key)
     {
         if (To(TableSet.FirstNotBefore(tables, key))) { _cursor.Seek(key); }
-        PassEmptyForward();
+        SkipEmptyForward();
     }
 
     public override void SeekBefore(ReadOnlySpan<byte> key)
@@ -283,24 +283,24 @@ internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRa
         int at = TableSet.FirstNotBefore(tables, key);
         if (at == tables.Length || tables[at].Info.Smallest.AsSpan().SequenceCompareTo(key) >= 0) { at--; }
         if (To(at)) { _cursor.SeekBefore(key); }
-        PassEmptyBackward();
+        SkipEmptyBackward();
     }
 
     public override void Next()
     {
         _cursor.Next();
-        PassEmptyForward();
+        SkipEmptyForward();
     }
 
     public override void Previous()
     {
         _cursor.Previous();
-        PassEmptyBackward();
+        SkipEmptyBackward();
     }
 
     public override bool HidesOlder => !deleted.IsEmpty;
 
-    public override bool Pass(SourceCursor older, bool isForward)
+    public override bool TrySkipRange(SourceCursor older, bool isForward)
     {
         int range = deleted.Find(older.Key, ref _near);
         if (range < 0) { return false; }
@@ -319,12 +319,12 @@ internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRa
     protected byte[]? TakeDamagedEnd() => _cursor.TakeDamagedEnd();
 
     // A file may have no record on this side of the key, because of a deleted range at its edge or a split.
-    private void PassEmptyForward()
+    private void SkipEmptyForward()
     {
         while (_at >= 0 && !_cursor.IsValid && To(_at + 1)) { _cursor.SeekFirst(); }
     }
 
-    private void PassEmptyBackward()
+    private void SkipEmptyBackward()
     {
         while (_at >= 0 && !_cursor.IsValid && To(_at - 1)) { _cursor.SeekLast(); }
     }

@@ -149,7 +149,7 @@ internal sealed class TableWriter : IDisposable
 
     private BlockHandle WriteDataBlock(ReadOnlySpan<byte> block)
     {
-        if (!_compressesData || !_backoff.TakeTurn()) { return WriteBlock(block); }
+        if (!_compressesData || !_backoff.ShouldTry()) { return WriteBlock(block); }
         BlockHandle handle = WriteBlock(block, compresses: true);
         _backoff.Report(handle.Length < block.Length);
         return handle;

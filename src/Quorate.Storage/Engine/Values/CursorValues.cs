@@ -30,7 +30,7 @@ internal sealed class CursorValues(bool fillsCache)
             ValueFile file = table.FileOf(pointer);
             Block next = file.FindCached(pointer)
                 ?? (!fillsCache ? file.Decompress(pointer, ReadStored(table, pointer))
-                    : ReadsAlone(pointer) ? file.Load(pointer)
+                    : SkipsReadAhead(pointer) ? file.Load(pointer)
                     : file.Cache(pointer, ReadStored(table, pointer)));
             _current?.Release();
             (_current, _pointer) = (next, pointer);
@@ -74,6 +74,6 @@ internal sealed class CursorValues(bool fillsCache)
         (_current, _pointer, _misses) = (null, default, 0);
     }
 
-    private bool ReadsAlone(ValuePointer pointer) =>
+    private bool SkipsReadAhead(ValuePointer pointer) =>
         pointer.StoredBytes > LargeAheadBytes / 4 || ++_misses <= SingleReads;
 }

@@ -46,13 +46,13 @@ internal sealed class LiveValues
         return wereOpen;
     }
 
-    // Returns the sorted numbers of the files to garbage collect, and their dead bytes. It returns none unless 1/part
-    // of all bytes is dead. It takes files in order of their share of dead bytes, while that share is at least 1/part
-    // and the live bytes stay within maxLive. The first file may exceed maxLive.
+    // Returns the sorted numbers of the files to garbage collect, and their dead bytes. It returns none unless
+    // 1/divisor of all bytes is dead. It takes files in order of their share of dead bytes, while that share is at
+    // least 1/divisor and the live bytes stay within maxLive. The first file may exceed maxLive.
     public (ImmutableArray<ulong> Files, long Dead) Sparsest(
-        int part, long minDead, long maxLive, ImmutableSortedSet<ulong> excluded)
+        int divisor, long minDead, long maxLive, ImmutableSortedSet<ulong> excluded)
     {
-        if (DeadBytes < Math.Max(minDead, Bytes / part)) { return ([], 0); }
+        if (DeadBytes < Math.Max(minDead, Bytes / divisor)) { return ([], 0); }
         var files = new List<ulong>();
         long dead = 0;
         var sorted = _files.OrderByDescending(static one => 1000 * DeadOf(one.File, one.Live) / one.File.ValuesEnd);
@@ -60,7 +60,7 @@ internal sealed class LiveValues
         {
             if (excluded.Contains(file.Number)) { continue; }
             maxLive -= live;
-            bool isSparse = DeadOf(file, live) >= file.ValuesEnd / part;
+            bool isSparse = DeadOf(file, live) >= file.ValuesEnd / divisor;
             if (files.Count > 0 ? maxLive < 0 || !isSparse : !excluded.IsEmpty && !isSparse) { break; }
             files.Add(file.Number);
             dead += DeadOf(file, live);

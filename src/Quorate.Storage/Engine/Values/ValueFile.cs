@@ -140,7 +140,7 @@ internal sealed class ValueFile : EngineFile
             {
                 defect = scan.Next();
             }
-            catch (DiskException refusal) when (refusal.Fault == DiskFault.Failed && IsLost(offset, scan.Wanted))
+            catch (DiskException refusal) when (refusal.Fault == DiskFault.Failed && IsLost(offset, scan.LastReadBytes))
             {
                 defect = $"cannot be read ({refusal.Message})";
             }
@@ -208,7 +208,7 @@ internal sealed class ValueScan(IFile file, ulong number, long length, long offs
     public long Offset { get; private set; } = offset;
 
     // The length of the last read from the file.
-    public int Wanted { get; private set; }
+    public int LastReadBytes { get; private set; }
 
     public bool IsAtEnd => Offset >= length;
 
@@ -216,12 +216,12 @@ internal sealed class ValueScan(IFile file, ulong number, long length, long offs
     // value cannot be located.
     public string? Next()
     {
-        string? defect = Look(out int bytes);
+        string? defect = VerifyCurrent(out int bytes);
         if (defect is not null)
         {
             file.ForgetCached(Offset, Math.Max(bytes, ValueFormat.PrefixBytes));
             _count = 0;
-            defect = Look(out bytes);
+            defect = VerifyCurrent(out bytes);
         }
 
         Offset = bytes == 0 ? length : Offset + bytes;
@@ -229,7 +229,7 @@ internal sealed class ValueScan(IFile file, ulong number, long length, long offs
     }
 
     // Sets bytes to the value's stored size according to its prefix, or to 0 if that is impossible.
-    private string? Look(out int bytes)
+    private string? VerifyCurrent(out int bytes)
     {
         bytes = 0;
         ReadOnlySpan<byte> head = Load(ValueFormat.PrefixBytes);
@@ -246,7 +246,7 @@ internal sealed class ValueScan(IFile file, ulong number, long length, long offs
         if (Offset < _from || Offset + bytes > _from + _count)
         {
             int limit = (int)Math.Min(Math.Max(bytes, PartBytes), length - Offset);
-            Wanted = limit;
+            LastReadBytes = limit;
             if (_bytes.Length < limit) { _bytes = ByteArrays.Allocate(limit); }
             _count = file.Read(Offset, _bytes.AsSpan(0, limit));
             _from = Offset;

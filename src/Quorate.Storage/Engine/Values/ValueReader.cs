@@ -32,12 +32,12 @@ internal sealed class ValueReader(int maxBytes)
     {
         int bytes = pointer.StoredBytes;
         long gap = pointer.Offset - _last.Offset - _last.StoredBytes;
-        bool goesOn = file == _file && gap >= 0 && gap <= (pointer.IsLarge ? MaxGapBytes : 0);
+        bool isSequential = file == _file && gap >= 0 && gap <= (pointer.IsLarge ? MaxGapBytes : 0);
         if (file != _file || pointer.Offset < _offset || pointer.Offset + bytes > _offset + _count)
         {
             // Sequential access doubles the read-ahead. After a jump, expect a sequence as long as the previous one,
             // because each value file holds a similar amount of a given stream.
-            int ahead = Math.Min(goesOn ? 2 * _inOrder : _inOrder, maxBytes);
+            int ahead = Math.Min(isSequential ? 2 * _inOrder : _inOrder, maxBytes);
             Load(file, pointer.Offset, Math.Max(bytes, ahead));
         }
 
@@ -52,7 +52,7 @@ internal sealed class ValueReader(int maxBytes)
         }
 
         _last = pointer;
-        _inOrder = goesOn ? Math.Min(_inOrder, maxBytes) + Math.Min(bytes, maxBytes) : Math.Min(bytes, maxBytes);
+        _inOrder = isSequential ? Math.Min(_inOrder, maxBytes) + Math.Min(bytes, maxBytes) : Math.Min(bytes, maxBytes);
     }
 
     private void Load(ValueFile file, long offset, int bytes)

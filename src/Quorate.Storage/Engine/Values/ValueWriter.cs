@@ -34,7 +34,7 @@ internal sealed class ValueWriter : IDisposable
     // file does not record the compression: the caller must set the pointer's LargeLength to the original length.
     public ValuePointer AddCompressed(ReadOnlySpan<byte> value)
     {
-        if (!_backoff.TakeTurn()) { return Add(value); }
+        if (!_backoff.ShouldTry()) { return Add(value); }
         _compressed.Clear();
         int length = LZ4Codec.Encode(value, _compressed.Reserve(value.Length - 1 - (value.Length / 8)));
         _backoff.Report(length > 0);

@@ -138,7 +138,7 @@ internal sealed record EngineStep(string Name, string A = "", string B = "", int
                 return null;
             case "fail-jobs": world.FailJobs(N); return null;
             case "settle": world.Settle(); return null;
-            case "keep-records": world.Engine.KeepRecords(N == 3 << 14 ? 1 << 16 : N); return null;
+            case "keep-records": world.Engine.ResizeRecordCache(N == 3 << 14 ? 1 << 16 : N); return null;
             case "rest": world.Engine.Rest(); return null;
             case "checkpoint": world.OpenCheckpoint(); return null;
             case "install": return world.InstallCheckpoints();

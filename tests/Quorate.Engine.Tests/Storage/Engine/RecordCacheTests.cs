@@ -30,7 +30,7 @@ public sealed class RecordCacheTests
     {
         var random = new Prng(9);
         using var world = new EngineWorld(new EngineOptions());
-        world.Engine.KeepRecords(1 << 16);
+        world.Engine.ResizeRecordCache(1 << 16);
         for (int round = 0; round < 400; round++)
         {
             for (int i = 0; i < 5; i++) { world.Put(Key(random), $"{round}"); }
