@@ -6,8 +6,9 @@ namespace Quorate.Storage.Engine;
 /// <summary>
 /// A cache of verified blocks in native memory, shared by all engines and threads of a node. It evicts with a clock:
 /// each hit gives a block one more chance, up to three, and each pass of the clock hand takes one away. A block enters
-/// with no chance from a scan and with one from a point read, so scans mostly evict other scans. Blocks of engines with
-/// <see cref="EngineKeys.HasCacheReserve"/> are spared while they fill an eighth or less.
+/// with no chance from a scan and with one from a point read, so scans mostly evict other scans. Eviction passes over
+/// the blocks of engines with <see cref="EngineKeys.HasCacheReserve"/> while those fill at most an eighth of the
+/// budget.
 /// </summary>
 /// <remarks>
 /// Generalized CLOCK (Smith, "Sequentiality and prefetching in database systems", 1978) approximates LRU, but a hit
@@ -16,11 +17,11 @@ namespace Quorate.Storage.Engine;
 /// </remarks>
 public sealed class BlockCache
 {
-    private const int ShardCount = 16; // Reduces lock contention.
-    private const int MaxLentPart = 4;
-    private const int KeptPart = 4;
-    private const int ReservedPart = 8;
-    private const ulong ReservedFile = 1UL << 63;
+    private const int ShardCount = 16; // Partitions with their own locks. They are unrelated to Raft shards.
+    private const int MaxLentDivisor = 4; // Record caches may borrow at most a quarter of the capacity.
+    private const int MinKeptDivisor = 4; // Yield leaves the cache at least a quarter of what is not lent.
+    private const int ReserveDivisor = 8;
+    private const ulong ReservedFile = 1UL << 63; // Set in the file ids of engines that use the reserve.
     private const int MaxChances = 3;
     private const int ScorePerMiss = 16; // A hit subtracts 1, so the score grows above a miss rate of 1 in 17.
     private const int HighMissScore = 8 * ScorePerMiss;
@@ -30,8 +31,8 @@ public sealed class BlockCache
     private readonly object _gate = new();
     private ulong _files;
     private readonly long _bytes;
-    private long _lent;
-    private long _yielded;
+    private long _lent; // Bytes of the capacity that record caches have borrowed.
+    private long _yielded; // Bytes of the capacity that Yield has given up.
     private int _missScore; // Only a hint: it is not synchronized, so updates may be lost or late.
 
     /// <summary>Creates an empty cache.</summary>
@@ -78,13 +79,14 @@ public sealed class BlockCache
         }
     }
 
-    /// <summary>True while the recent miss rate is high enough for prefetching from disk to pay.</summary>
+    /// <summary>True while the recent miss rate is high enough to make prefetching from disk worthwhile.</summary>
     public bool MissesOften => _missScore >= HighMissScore;
 
-    private long ShardBudget => Math.Max(_bytes - _lent - _yielded, (_bytes - _lent) / KeptPart) / ShardCount;
+    private long ShardBudget => Math.Max(_bytes - _lent - _yielded, (_bytes - _lent) / MinKeptDivisor) / ShardCount;
 
     /// <summary>
-    /// Leaves this many bytes of the budget unused from now on, but keeps at least a quarter. Thread-safe.
+    /// Shrinks the cache by this many bytes below its capacity, but to no less than a quarter. Each call replaces the
+    /// previous amount. Thread-safe.
     /// </summary>
     public void Yield(long bytes)
     {
@@ -95,12 +97,13 @@ public sealed class BlockCache
         }
     }
 
-    // Changes the part of the budget that a record cache borrows. Returns false if too much would be lent.
+    // Changes the part of the budget that a RecordCache (the row cache) borrows. Returns false if too much would be
+    // lent.
     internal bool TryLend(long before, long now)
     {
         using (Exclusive.Enter(_gate))
         {
-            if (now > before && _lent - before + now > _bytes / MaxLentPart) { return false; }
+            if (now > before && _lent - before + now > _bytes / MaxLentDivisor) { return false; }
             _lent += now - before;
             foreach (Shard shard in _shards) { shard.Budget = ShardBudget; }
             return true;
@@ -113,20 +116,20 @@ public sealed class BlockCache
         using (Exclusive.Enter(_gate)) { return ++_files | (hasReserve ? ReservedFile : 0); }
     }
 
-    // Returns the block with a reference for the caller, or null. A job's lookup counts as neither a hit nor a miss,
-    // and gives the block no further chance.
-    internal Block? Find(ulong file, long offset, bool isPassed = false)
+    // Returns the block with a reference for the caller, or null. A background job's lookup counts as neither a hit nor
+    // a miss, and gives the block no further chance.
+    internal Block? Find(ulong file, long offset, bool isForJob = false)
     {
         var key = new BlockKey(file, offset);
-        Block? found = ShardOf(key).Find(key, isPassed);
-        if (isPassed) { return found; }
+        Block? found = ShardOf(key).Find(key, isForJob);
+        if (isForJob) { return found; }
         int score = _missScore;
         if (found is null) { _missScore = Math.Min(score + ScorePerMiss, MaxMissScore); }
         else if (score > 0) { _missScore = score - 1; }
         return found;
     }
 
-    // Does not count as a use.
+    // Does not count as a hit or a miss, and does not delay the block's eviction.
     internal bool Contains(ulong file, long offset)
     {
         var key = new BlockKey(file, offset);
@@ -205,18 +208,18 @@ public sealed class BlockCache
             using (Exclusive.Enter(_gate)) { return _slotOf.ContainsKey(key); }
         }
 
-        public Block? Find(BlockKey key, bool isPassed)
+        public Block? Find(BlockKey key, bool isForJob)
         {
             using (Exclusive.Enter(_gate))
             {
                 if (!_slotOf.TryGetValue(key, out int at))
                 {
-                    if (!isPassed) { Misses++; }
+                    if (!isForJob) { Misses++; }
                     return null;
                 }
 
                 ref Slot slot = ref CollectionsMarshal.AsSpan(_slots)[at];
-                if (!isPassed)
+                if (!isForJob)
                 {
                     Hits++;
                     slot.Chances = Math.Min(slot.Chances + 1, MaxChances);
@@ -263,7 +266,7 @@ public sealed class BlockCache
         private void EvictOne()
         {
             Span<Slot> slots = CollectionsMarshal.AsSpan(_slots);
-            bool sparesReserve = _reservedBytes <= Budget / ReservedPart && _reservedBytes < Bytes;
+            bool sparesReserve = _reservedBytes <= Budget / ReserveDivisor && _reservedBytes < Bytes;
             while (true)
             {
                 _hand = _hand + 1 < slots.Length ? _hand + 1 : 0;

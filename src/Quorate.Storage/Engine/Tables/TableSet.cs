@@ -6,11 +6,11 @@ namespace Quorate.Storage.Engine;
 /// <summary>
 /// An immutable set of tables (LevelDB's Version), which keeps its files on disk while it is referenced. The files of
 /// level 0 may overlap, and are ordered newest first. Those of each lower level are sorted and disjoint. Of two records
-/// of a key, the one in the higher level is newer.
+/// of a key, the one in the higher level (the lower number) is newer. "Deleted ranges" are range tombstones.
 /// </summary>
 internal sealed class TableSet : Shared
 {
-    public const int LevelCount = 7; // 64 MiB * 10^5 at the bottom: never reached.
+    public const int LevelCount = 7; // With default options, the bottom level can hold 64 MiB * 10^5.
     public const int Bottom = LevelCount - 1;
 
     private readonly long[] _bytes = new long[LevelCount];
@@ -63,16 +63,17 @@ internal sealed class TableSet : Shared
 
     public LiveValues Values { get; }
 
-    // The bytes in value files that newer deleted ranges hide. FindHiddenParts sets it.
+    // The bytes in value files that newer deleted ranges hide. AnalyzeForCompaction sets it.
     public long HiddenValueBytes { get; private set; }
 
-    // True if those bytes are worth a compaction. It rewrites only tables, so it writes at most a quarter as much.
+    // True if those bytes justify a compaction: they exceed an eighth of the value files, and four times the size of
+    // the tables that it might rewrite.
     public bool HidesValues => HiddenValueBytes > Math.Max(Values.Bytes / 8, 4 * Bytes);
 
-    // Adjacent bottom files that newer deleted ranges mostly hide. FindHiddenParts sets it.
+    // Adjacent bottom files that newer deleted ranges mostly hide. AnalyzeForCompaction sets it.
     public ImmutableArray<TableFile> MostlyHidden { get; private set; } = [];
 
-    // The files that a compaction of level 0 may skip. FindHiddenParts sets it.
+    // The files that a compaction of level 0 may skip. AnalyzeForCompaction sets it.
     public ImmutableArray<TableFile> Untouched { get; private set; } = [];
 
     // The files that newer deleted ranges cover entirely.
@@ -93,7 +94,7 @@ internal sealed class TableSet : Shared
     public long Records { get; }
 
     // True if no other set, and no job, has any of its tables.
-    public bool HoldsAlone => Levels.All(static level => level.All(static table => table.IsHeldBy(1)));
+    public bool IsSoleHolder => Levels.All(static level => level.All(static table => table.IsHeldBy(1)));
 
     // Reopens the files that Rest has closed.
     public void Wake()
@@ -101,7 +102,7 @@ internal sealed class TableSet : Shared
         foreach (EngineFile file in Levels.SelectMany(static level => level).Concat<EngineFile>(Values.Files)) { file.Wake(); }
     }
 
-    // See EngineFile.Rest.
+    // Closes all files until their next read. Returns true if any was open.
     public bool Rest()
     {
         bool wereOpen = Values.Rest();
@@ -125,7 +126,7 @@ internal sealed class TableSet : Shared
         table.LevelBytes
         + (Math.Max(0, (2 * (long)table.Properties.Tombstones) - (long)table.Info.Records) * _bottomRecordBytes);
 
-    // The sum over a level. It is 0 for level 0 and the bottom.
+    // The compensated size of a level. It is 0 for level 0 and the bottom.
     public long WeightOf(int level) => _weights[level];
 
     // Returns the index of the first file in a sorted level that ends after the key.
@@ -161,8 +162,8 @@ internal sealed class TableSet : Shared
         }
     }
 
-    // Reads files, and must run before the set is shared.
-    public void FindHiddenParts(EngineOptions options)
+    // Computes the inputs of the compaction picker that require reading files. It must run before the set is shared.
+    public void AnalyzeForCompaction(EngineOptions options)
     {
         HiddenValueBytes = HiddenValues.Estimate(this);
         MostlyHidden = HiddenRecords.Find(this, options.FileBytes / 4);
@@ -262,19 +263,19 @@ internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRa
     public override void SeekFirst()
     {
         if (To(0)) { _cursor.SeekFirst(); }
-        PassEmptyForward();
+        SkipEmptyForward();
     }
 
     public override void SeekLast()
     {
         if (To(tables.Length - 1)) { _cursor.SeekLast(); }
-        PassEmptyBackward();
+        SkipEmptyBackward();
     }
 
     public override void Seek(ReadOnlySpan<byte> key)
     {
         if (To(TableSet.FirstNotBefore(tables, key))) { _cursor.Seek(key); }
-        PassEmptyForward();
+        SkipEmptyForward();
     }
 
     public override void SeekBefore(ReadOnlySpan<byte> key)
@@ -282,24 +283,24 @@ internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRa
         int at = TableSet.FirstNotBefore(tables, key);
         if (at == tables.Length || tables[at].Info.Smallest.AsSpan().SequenceCompareTo(key) >= 0) { at--; }
         if (To(at)) { _cursor.SeekBefore(key); }
-        PassEmptyBackward();
+        SkipEmptyBackward();
     }
 
     public override void Next()
     {
         _cursor.Next();
-        PassEmptyForward();
+        SkipEmptyForward();
     }
 
     public override void Previous()
     {
         _cursor.Previous();
-        PassEmptyBackward();
+        SkipEmptyBackward();
     }
 
     public override bool HidesOlder => !deleted.IsEmpty;
 
-    public override bool Pass(SourceCursor older, bool isForward)
+    public override bool TrySkipRange(SourceCursor older, bool isForward)
     {
         int range = deleted.Find(older.Key, ref _near);
         if (range < 0) { return false; }
@@ -318,12 +319,12 @@ internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRa
     protected byte[]? TakeDamagedEnd() => _cursor.TakeDamagedEnd();
 
     // A file may have no record on this side of the key, because of a deleted range at its edge or a split.
-    private void PassEmptyForward()
+    private void SkipEmptyForward()
     {
         while (_at >= 0 && !_cursor.IsValid && To(_at + 1)) { _cursor.SeekFirst(); }
     }
 
-    private void PassEmptyBackward()
+    private void SkipEmptyBackward()
     {
         while (_at >= 0 && !_cursor.IsValid && To(_at - 1)) { _cursor.SeekLast(); }
     }

@@ -30,17 +30,18 @@ internal sealed class ValueWriter : IDisposable
 
     public long Bytes => _written + _pending.Length;
 
-    // Compresses the value if that saves an eighth. Only the pointer records whether it did.
+    // Adds a value, compressed if that saves an eighth. After repeated failures, the backoff skips some attempts. The
+    // file does not record the compression: the caller must set the pointer's LargeLength to the original length.
     public ValuePointer AddCompressed(ReadOnlySpan<byte> value)
     {
-        if (!_backoff.TakeTurn()) { return Add(value); }
+        if (!_backoff.ShouldTry()) { return Add(value); }
         _compressed.Clear();
         int length = LZ4Codec.Encode(value, _compressed.Reserve(value.Length - 1 - (value.Length / 8)));
         _backoff.Report(length > 0);
         return length > 0 ? Add(_compressed.Written[..length], RowHash.OfValue(value)) : Add(value);
     }
 
-    // A compressed value needs the hash of its uncompressed bytes.
+    // Adds the bytes as they are. If they are compressed, the caller passes the hash of the uncompressed value.
     public ValuePointer Add(ReadOnlySpan<byte> value, ulong? hash = null)
     {
         if (_hashes is not null && Bytes <= uint.MaxValue)
