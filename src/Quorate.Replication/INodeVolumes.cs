@@ -2,7 +2,9 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>This node's replica of a volume.</summary>
+/// <summary>
+/// This node's replica of a volume, a shard that stores object data as files (chunks) outside its log.
+/// </summary>
 /// <param name="Id">The replica's id. A volume that returns to the node has a new id and an empty directory.</param>
 /// <param name="Directory">The directory of its files. The node creates and deletes it with the replica.</param>
 public sealed record VolumeReplica(ReplicaId Id, string Directory);
@@ -84,16 +86,22 @@ public interface INodeVolumes
     /// <summary>A member's zone; empty if it has none.</summary>
     string ZoneOf(NodeId member);
 
-    /// <summary>The gate of an index shard; null unless this node has a standby replica of it.</summary>
+    /// <summary>
+    /// The <see cref="ChunkGate"/> of an object index; null unless this node has a standby replica of that shard.
+    /// </summary>
     ChunkGate? GateOf(ShardId index) => null;
 
-    /// <summary>Tells the node how far the files of its standby replicas are behind.</summary>
-    /// <param name="lagOf">Returns a volume's seconds, or null until it was copied once. Any thread calls it.</param>
+    /// <summary>Registers the function that measures how far the files of standby replicas lag.</summary>
+    /// <param name="lagOf">
+    /// Returns a volume's lag in seconds, or null until it has been copied once. It is called on any thread.
+    /// </param>
     void MeasureCopiesWith(Func<ShardId, double?> lagOf)
     {
     }
 
-    /// <summary>Prevents the removal of a volume's replicas while they may have files that its ledger lacks.</summary>
+    /// <summary>
+    /// Prevents the removal of a volume's replicas while they may have files that its replicated state does not list.
+    /// </summary>
     /// <param name="hasUnrecordedFiles">Returns true for such a volume. It is called on any thread.</param>
     void KeepReplicasWhile(Func<ShardId, bool> hasUnrecordedFiles)
     {

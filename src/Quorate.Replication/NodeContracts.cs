@@ -106,8 +106,8 @@ public sealed record NodeConfig
     public int StallTicks { get; init; } = 500;
 
     /// <summary>
-    /// The maximum ticks for which a restarted member waits to learn whether a recovery has given it up, before it
-    /// campaigns. Default: 0, it does not wait.
+    /// The maximum ticks for which a restarted member waits to learn whether a forced recovery has declared it lost,
+    /// before it campaigns. Default: 0, it does not wait.
     /// </summary>
     public long StartWaitTicks { get; init; }
 
@@ -323,7 +323,7 @@ public abstract class ProposeRequest
     /// <summary>The identity of a command that another member has admitted before; null for a new command.</summary>
     public CommandIdentity? Identity { get; set; }
 
-    /// <summary>The sequence in which the command keeps its position; null if it may be reordered.</summary>
+    /// <summary>The ordered stream of commands that this one belongs to; null if it may be reordered.</summary>
     public CommandOrder? Order { get; set; }
 
     /// <summary>
@@ -370,7 +370,8 @@ public abstract class ProposeRequest
     // True while the request is out of the send queue, until its predecessor is sent or completed.
     internal bool IsParked { get; set; }
 
-    // Fails a request that had no effect, and breaks its order, so that no later request of that order has one.
+    // Fails a request that had no effect, and marks its CommandOrder as broken, so that no later request in it takes
+    // effect.
     internal void Reject(RequestOutcome outcome)
     {
         Order?.Break();
@@ -453,7 +454,9 @@ public abstract class NodeJob
     /// <summary>The first shard of that shard's keyspace. Keyspaces take turns at the job threads.</summary>
     public ShardId Keyspace { get; set; }
 
-    /// <summary>True for the cluster's shard and <c>default</c>, whose jobs go first and have a reserve.</summary>
+    /// <summary>
+    /// True for the cluster group and <c>default</c>, whose jobs have priority and reserved capacity.
+    /// </summary>
     public bool IsSystem { get; set; }
 
     /// <summary>Does the work. Exceptions are given to <see cref="ShardLoop.JobDone"/>.</summary>
@@ -469,7 +472,9 @@ public sealed record NodeEvent(ShardId Shard, string Name, string Detail)
     /// <summary>The name of the event that a peer knows this node by another data directory, and ignores it.</summary>
     public const string Disowned = "disowned";
 
-    /// <summary>The name of the event that a recovery has given this node up, so that it must stop.</summary>
+    /// <summary>
+    /// The name of the event that a forced recovery has declared this node lost, so that it must stop.
+    /// </summary>
     public const string GivenUp = "given-up";
 
     /// <summary>True if an operator should look at once: data differs, or was lost by a disk.</summary>

@@ -7,7 +7,9 @@ namespace Quorate.Replication;
 /// The desired state of the cluster's shards, as far as this node has applied it. A group's own log defines its current
 /// membership, and its leader moves that towards this map. The map is immutable, so any thread may read it.
 /// </summary>
-/// <param name="Keeper">The shard whose group stores the map.</param>
+/// <param name="Keeper">
+/// The shard whose Raft group stores the map: the cluster group, or the first shard before that group exists.
+/// </param>
 /// <param name="Keyspaces">All keyspaces except <c>default</c>.</param>
 /// <param name="Placements">
 /// The desired replicas. While it is null, every member has a replica of each shard, with the id that it has in the

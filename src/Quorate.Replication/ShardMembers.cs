@@ -7,7 +7,7 @@ namespace Quorate.Replication;
 /// <summary>A member of a shard's group.</summary>
 /// <param name="Node">The node that holds its replica.</param>
 /// <param name="IsLearner">
-/// True for a learner. A full member without a vote in the cluster group does not count as one; see Members.md.
+/// True for a learner. A full member without a vote in the cluster group is not reported as a learner; see Members.md.
 /// </param>
 public readonly record struct ShardMember(NodeId Node, bool IsLearner);
 

@@ -9,7 +9,7 @@ namespace Quorate.Replication;
 /// </summary>
 public static class CheckedText
 {
-    private const int MaxBytes = 16 * 1024 * 1024; // The file "peers" has a line for each node that was ever met.
+    private const int MaxBytes = 16 * 1024 * 1024; // The file "peers" has a line for each node that ever connected.
 
     /// <summary>Replaces the file; it is durable when this returns.</summary>
     public static void Write(IFileSystem files, string name, IEnumerable<string> lines)

@@ -16,7 +16,7 @@ public sealed record ShardSeed(ShardDescriptor Shard, long Clock, Action<IStoreW
     /// <summary>True if the shard's first entry begins a <see cref="HistoryEpoch"/>. Default: false.</summary>
     public bool BeginsEpoch { get; init; }
 
-    /// <summary>The Unix time that this epoch must follow. It is the same for all members.</summary>
+    /// <summary>The Unix time after which that epoch must begin. It is the same for all members.</summary>
     public long EpochReached { get; init; }
 
     /// <summary>Returns the feature level that a record needs, given its key and value. Default: none.</summary>

@@ -14,7 +14,7 @@ public sealed record DirectoryDamage(string Message, bool IsInStore);
 /// after each finding, and changes nothing. It needs the memory that a start needs for the log.
 /// </summary>
 /// <param name="files">The data directory.</param>
-/// <param name="isOver">Is called between short steps once the log is read. Returns true to end the audit.</param>
+/// <param name="isOver">Called between short steps once the log is read. Returns true to end the audit.</param>
 public sealed class DirectoryAudit(IFileSystem files, Func<bool> isOver)
 {
     private readonly List<DirectoryDamage> _damage = [];

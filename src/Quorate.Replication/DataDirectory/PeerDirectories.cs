@@ -5,11 +5,13 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The file "peers", which records the data directory of each node that this one has met. Raft relies on stable storage
-/// (Raft paper, figure 2). A node that returns with another directory has lost its votes and acknowledged entries, so
-/// its messages must be ignored.
+/// The file "peers", which records the data directory of each node that has ever connected to this one. Raft relies on
+/// stable storage (Raft paper, figure 2). A node that returns with another directory has lost its votes and
+/// acknowledged entries, so its messages must be ignored.
 /// </summary>
-/// <remarks>Two nodes that have never met cannot detect the loss, so all members should run together once.</remarks>
+/// <remarks>
+/// Two nodes that have never connected cannot detect the loss, so all members should run together once.
+/// </remarks>
 internal sealed class PeerDirectories
 {
     private const string FileName = "peers";

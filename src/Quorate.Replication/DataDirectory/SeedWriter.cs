@@ -2,11 +2,11 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Fills the store of a restored shard, and finds the feature level at which its log must begin.</summary>
+/// <summary>Writes the records of a restored shard, and tracks the highest feature level that they need.</summary>
 internal sealed class SeedWriter(IStoreWriter store, ShardSeed seed) : IStoreWriter
 {
-    // Members are restored at different times, so an epoch takes its time from the first entry. The level keeps out
-    // the releases that would apply that entry without beginning the epoch.
+    // Members are restored at different times, so a new HistoryEpoch takes its time from the first log entry. The level
+    // stops older releases, which would apply that entry without beginning the epoch.
     private int _level = seed.BeginsEpoch ? FeatureLevel.HistoryEpochs : FeatureLevel.First;
 
     /// <summary>Stores the level, once all records are written.</summary>

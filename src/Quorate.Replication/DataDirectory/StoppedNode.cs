@@ -38,7 +38,7 @@ public sealed class StoppedNode : IDisposable
     /// <param name="config">The node's ids and state machines.</param>
     /// <param name="newFiber">Creates the fiber for a long command.</param>
     /// <param name="applying">Is called before each slice of a shard's log. It may throw to cancel.</param>
-    /// <param name="added">Entries to apply after the log, from <see cref="NextEntry"/> of an earlier opening.</param>
+    /// <param name="added">Entries to apply after the log, built by <see cref="NextEntry"/> in an earlier call.</param>
     /// <param name="skipsDamage">True to end the replay of a shard before an entry that needs damaged data.</param>
     /// <exception cref="CorruptFileException">The log is damaged, or a table that an entry needs.</exception>
     public static StoppedNode Open(

@@ -17,7 +17,7 @@ internal static partial class HostCommand
     private const byte DescribeKind = 9;
     private const byte MoveKind = 10;
 
-    // It needs no level of its own: recovery sends it only once every member that remains knows it.
+    // It needs no feature level: a recovery sends it only when all surviving members support it.
     private const byte ReinstateKind = 16;
 
     // From FeatureLevel.ObjectKeyspaces on.

@@ -27,7 +27,10 @@ internal static partial class HostCommand
     /// <summary>True for a command of <see cref="ConvertRows"/>.</summary>
     public static bool IsConvertRows(ReadOnlySpan<byte> command) => command is [0, ConvertRowsKind];
 
-    /// <summary>To the map. Body: first shard varuint | step u8 | percent varuint | given up varuint.</summary>
+    /// <summary>
+    /// To the cluster group: a step of adding shards. Body: first shard varuint | step u8 | percent varuint | number of
+    /// given-up members varuint.
+    /// </summary>
     public static ReadOnlyMemory<byte> Growth(PlacementChange.Growth growth)
     {
         ByteWriter command = Begin(GrowthKind);

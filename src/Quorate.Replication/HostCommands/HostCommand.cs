@@ -69,7 +69,9 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>Begins a <see cref="HistoryEpoch"/>, within a forced change. Body: Unix milliseconds varuint.</summary>
+    /// <summary>
+    /// Begins a <see cref="HistoryEpoch"/>, as part of a forced membership change. Body: Unix milliseconds varuint.
+    /// </summary>
     public static ReadOnlyMemory<byte> BeginEpoch(long now)
     {
         ByteWriter command = Begin(EpochKind);
@@ -93,8 +95,8 @@ internal static partial class HostCommand
     public static bool IsFreeze(ReadOnlySpan<byte> command) => command is [0, FreezeKind];
 
     /// <summary>
-    /// Applies a step of the cluster move, and returns the new location of the records. It returns the same object if
-    /// nothing changes.
+    /// Applies a step of moving the member and keyspace records to the cluster group, and returns the new location of
+    /// the records. It returns the same object if nothing changes.
     /// </summary>
     /// <param name="command">The command. An unknown one changes nothing.</param>
     /// <param name="voters">The voters as of the command's entry.</param>

@@ -33,7 +33,8 @@ internal static class HostRecords
     public static ReadOnlySpan<byte> SplitKey => [0, (byte)'H'];
 
     /// <summary>
-    /// Upper bound of the keys with that prefix. They hold the rows outside the slots with which the new shard starts.
+    /// Upper bound of the keys with that prefix. They hold the initial records of a split's new shard that belong to no
+    /// slot.
     /// </summary>
     public static ReadOnlySpan<byte> SplitUpper => [0, (byte)'H' + 1];
 

@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Runs work that needs replicas of the data loops, on the system loop, while all data loops pause. The system loop
-/// keeps serving while it waits for them. With one loop, the work runs at once.
+/// Runs control turns: the system loop pauses all data loops, and then runs work that needs their replicas. It keeps
+/// serving while it waits for them to pause. With only one loop, the work runs at once.
 /// </summary>
 internal sealed class ControlTurns(NodeCore node)
 {
@@ -30,10 +30,10 @@ internal sealed class ControlTurns(NodeCore node)
     /// <summary>True while a data loop has yet to pause. It gives the system loop a turn when it does.</summary>
     public bool AwaitsLoop => _deadline is not null || _late.Count > 0;
 
-    /// <summary>The number of control turns so far. A gauge.</summary>
+    /// <summary>The number of control turns so far. Any thread may read it.</summary>
     public long Count { get; private set; }
 
-    /// <summary>The time that their work has taken. A gauge.</summary>
+    /// <summary>The total time that their work has taken. Any thread may read it.</summary>
     public long Microseconds { get; private set; }
 
     /// <summary>Runs the work now or in the next control turn. Equal delegates are queued only once.</summary>

@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The environment of one <see cref="ShardLoop"/>. Unless a method's documentation says otherwise, it is called in a
-/// turn of that loop or in a control turn. No call may block or call back into the loop.
+/// The I/O and the clocks of one event loop (<see cref="ShardLoop"/>). Unless a method's documentation says otherwise,
+/// it is called in a turn (one iteration) of that loop, or while the system loop has paused it. No call may block or
+/// call back into the loop.
 /// </summary>
 public interface INodeHost
 {

@@ -21,13 +21,13 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
     /// <summary>The batch that takes new records.</summary>
     public LogBatch Open => _open ??= new(this, loop, isSystem);
 
-    /// <summary>The number of batches that were handed to the host. A gauge.</summary>
+    /// <summary>The number of batches that were handed to the host. Any thread may read it.</summary>
     public long Submitted { get; private set; }
 
     /// <summary>The number of batches that the host has reported with <see cref="LogBatch.NoteSynced"/>.</summary>
     public long Synced { get; set; }
 
-    /// <summary>The number of durable batches. A gauge.</summary>
+    /// <summary>The number of durable batches. Any thread may read it.</summary>
     public long Durable => Math.Max(Synced, _returned);
 
     /// <summary>True if no batch is in flight.</summary>

@@ -4,10 +4,10 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// What replicas must know about their member. The system loop publishes a new view for each change, and a data loop
-/// keeps one view for a whole turn.
+/// What replicas must know about their member. The system loop publishes a new immutable view for each change, and a
+/// data loop keeps one view for a whole iteration.
 /// </summary>
-/// <param name="GivenUp">The members that a recovery has given up.</param>
+/// <param name="GivenUp">The members that a forced recovery declared permanently lost.</param>
 /// <param name="Directories">The data directory by which this member knows each peer.</param>
 internal sealed record MemberView(GivenUpFile GivenUp, ImmutableSortedDictionary<NodeId, ulong> Directories)
 {
@@ -29,7 +29,7 @@ internal sealed record MemberView(GivenUpFile GivenUp, ImmutableSortedDictionary
     /// <summary>The state in the member's <see cref="StandbyFile"/>.</summary>
     public StandbyState Standby { get; init; }
 
-    /// <summary>True once a takeover has asked this standby member to seal its replicas.</summary>
+    /// <summary>True once a takeover has asked this standby member to drop its unapplied entries.</summary>
     public bool IsSealing { get; init; }
 
     /// <inheritdoc cref="NodeCore.DiskNearlyFull"/>
@@ -49,10 +49,12 @@ internal sealed record MemberView(GivenUpFile GivenUp, ImmutableSortedDictionary
     public ImmutableSortedDictionary<ShardId, long> ReportedSizes { get; init; } =
         ImmutableSortedDictionary<ShardId, long>.Empty;
 
-    /// <summary>True if this member has met another one, which may be able to repair its replicas.</summary>
+    /// <summary>True if a peer has ever connected to this member, and so may be able to repair its replicas.</summary>
     public bool HasPeers => !Directories.IsEmpty;
 
-    /// <summary>True if no frame may pass between this member and the peer.</summary>
+    /// <summary>
+    /// True if no frame may pass between this member and the peer, because a forced recovery declared one of them lost.
+    /// </summary>
     public bool Fences(NodeId peer) => GivenUp.By != NodeId.None || GivenUp.Members.Contains(peer);
 
     /// <summary>True if the peer is not fenced, and is known by this data directory.</summary>

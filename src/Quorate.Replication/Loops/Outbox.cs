@@ -5,7 +5,8 @@ namespace Quorate.Replication;
 /// <summary>The frames of one priority that a loop builds for its peers.</summary>
 internal sealed class Outbox(ShardLoop loop, ulong directory, bool isUrgent)
 {
-    // An urgent frame overtakes other frames only between two of them. One large item may exceed this size.
+    // An urgent frame cannot overtake a frame that is being sent, so frames are kept small. One large item may exceed
+    // this size.
     private const int FullBytes = 256 * 1024;
     private const int MaxKeptBytes = 8 * 1024 * 1024;
 

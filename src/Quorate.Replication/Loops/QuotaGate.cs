@@ -4,9 +4,9 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Refuses commands for keyspaces that have reached their quota, for every kind that has no alarm of its own. It
-/// compares the quota with the size of one replica of each shard: this member's, or else the leader's. A volume counts
-/// with its content. See Keyspaces.md.
+/// Refuses commands for keyspaces that have reached their quota, unless the state machine enforces the quota with an
+/// alarm, as etcd's does. It compares the quota with the size of one replica of each shard: this member's, or else the
+/// leader's. A volume (a shard of object data) counts with the size of its content. See Keyspaces.md.
 /// </summary>
 internal sealed class QuotaGate(ShardLoop loop)
 {
@@ -66,7 +66,8 @@ internal sealed class QuotaGate(ShardLoop loop)
         return _totals[keyspace.Shard] = sum + largest;
     }
 
-    // Each redundant shard has the quota for itself and for the first shard, which holds the streams.
+    // For a site (an independent full copy of a keyspace), the quota covers that site plus the keyspace's first shard,
+    // which holds the streams.
     private long UsedAt(Replica replica, Keyspace keyspace) =>
         !keyspace.HasOneShard && !keyspace.DataRole.IsRedundant ? TotalOf(keyspace)
         : replica.MeasureSize() + (replica.Shard == keyspace.Shard ? 0 : loop.SizeOf(keyspace.Shard));

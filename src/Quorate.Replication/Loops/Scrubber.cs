@@ -46,7 +46,7 @@ internal sealed class Scrubber(ShardLoop loop)
         if (!_isRunning && _allowance >= Math.Min(SliceBytes, rate) * 1000 && loop.Age >= _nextPassTick) { Continue(); }
     }
 
-    /// <summary>True while a pass is in progress. A gauge.</summary>
+    /// <summary>True while a pass is in progress. Any thread may read it.</summary>
     public bool IsInPass { get; private set; }
 
     private Replica? Readable(ShardId shard) => loop.Find(shard) is { IsBlank: false, Damage: null } one ? one : null;

@@ -4,8 +4,8 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The only interface between a loop's replicas and their member. Replicas read a view and a few gauges, and send notes
-/// to the system loop.
+/// The only interface between a loop's replicas and their member. Replicas read an immutable view and a few thread-safe
+/// values, and post actions to the system loop.
 /// </summary>
 public sealed partial class ShardLoop
 {
@@ -17,7 +17,7 @@ public sealed partial class ShardLoop
 
     internal KeyspaceList Keyspaces => View.Map.Keyspaces;
 
-    /// <summary>The keyspaces that doors see now, which may be newer than the view's. Any thread.</summary>
+    /// <summary>The keyspaces that client requests see now, which may be newer than the view's. Any thread.</summary>
     internal KeyspaceList LatestKeyspaces => _member.Keyspaces;
 
     /// <inheritdoc cref="NodeCore.Level"/>
@@ -50,7 +50,9 @@ public sealed partial class ShardLoop
     /// <summary>The size of the logs in memory, on all loops.</summary>
     internal long LogBytes => _member.Replicas.Sum(static replica => replica.LogBytes);
 
-    /// <summary>The bytes of replicas that this loop has sent to members that had none. A gauge.</summary>
+    /// <summary>
+    /// The bytes of replicas that this loop has sent to members that had none. Any thread may read it.
+    /// </summary>
     internal long MovedBytes { get; set; }
 
     /// <summary>Switches to a newer view, and acts on what has changed.</summary>
@@ -137,7 +139,7 @@ public sealed partial class ShardLoop
     /// <summary>Notes that a command was refused because the disk is nearly full.</summary>
     internal void RefusedForSpace() => _member.HasRefusedForSpace = true;
 
-    /// <summary>For the system shard that keeps the map: its state has changed.</summary>
+    /// <summary>Publishes a changed map. The shard that stores the map calls it.</summary>
     internal void MapPublished(ShardMap map) => _member.MapPublished(map);
 
     /// <summary>For the cluster group: see <see cref="PlacementRunner.ShareVotes"/>.</summary>
@@ -151,7 +153,8 @@ public sealed partial class ShardLoop
 
     /// <summary>
     /// True if other members can take over the commands of a replica that has left. Commands for the cluster group fail
-    /// instead, because doors complete their replies from this node's map, which a removed member no longer receives.
+    /// instead, because the protocol front ends build their replies from this node's map, which a removed member no
+    /// longer receives.
     /// </summary>
     internal bool ContinuesElsewhere(ShardId shard) => shard != ShardId.Cluster && !Keyspaces.IsDeleted(shard);
 
@@ -160,7 +163,8 @@ public sealed partial class ShardLoop
         ? (replica.Loop == this ? replica.MeasureSize() : replica.LastSize)
         : View.ReportedSizes.GetValueOrDefault(shard);
 
-    // No election is coming while the member waits to rule out a takeover, so a request need not wait for one.
+    // No election will happen while the member waits to rule out a takeover by the standby region, so a request fails
+    // at once.
     private bool IsInDoubt(ShardId shard) => View.AwaitsStandby && Find(shard) is { Leader.IsNone: true };
 
     // The session knows a shard that this node does not know, so the requested one may have moved or been deleted.

@@ -3,9 +3,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The request path of some of a node's replicas, as a deterministic state machine. Requests, frames, ticks and results
-/// go in. Frames, log batches, jobs and completions come out, through its <see cref="INodeHost"/>. One thread calls it
-/// at a time, in turns: <see cref="BeginTurn"/>, any other calls, and <see cref="Flush"/>. See Loops.md.
+/// An event loop that serves some of a node's replicas. It is deterministic. Requests, frames, ticks and results go in.
+/// Frames, log batches, jobs and completions come out, through its <see cref="INodeHost"/>. One thread calls it at a
+/// time, in turns: <see cref="BeginTurn"/>, any other calls, and <see cref="Flush"/>. See Loops.md.
 /// </summary>
 public sealed partial class ShardLoop
 {
@@ -61,11 +61,12 @@ public sealed partial class ShardLoop
     public bool IsReadyToStop => View.IsStopping && IsLogIdle && !Replicas.Any(static one => one.HoldsLeadership);
 
     /// <summary>
-    /// True if the last flush used up its time budget, so that a borrowed thread should leave the loop.
+    /// True if the last flush used up its time budget, so that a caller that runs the loop inline should hand it to
+    /// another thread.
     /// </summary>
     public bool IsBusy { get; private set; }
 
-    /// <summary>True if a control turn has left work for the next flush.</summary>
+    /// <summary>True if the system loop left work for the next flush while it had this loop paused.</summary>
     internal bool HasWork => _dirty.Count > 0 || SystemLog.HasWork || DataLog.HasWork;
 
     internal INodeHost Host { get; }
@@ -271,7 +272,9 @@ public sealed partial class ShardLoop
         Host.Published(replica.Shard); // Watchers find out that there will be no more changes.
     }
 
-    /// <summary>Remembers the numbers that a replica has used, because its shard may return to this node.</summary>
+    /// <summary>
+    /// Remembers the sequence numbers and ids that a replica has used, because its shard may return to this node.
+    /// </summary>
     internal void KeepNumbers(Replica departed) => _departed[departed.Shard] = departed.Used;
 
     /// <summary>
@@ -372,7 +375,7 @@ public sealed partial class ShardLoop
         lane.Submit();
     }
 
-    // The client may not know yet that the shard has left this node a moment ago.
+    // Passes a command to another member, because the client may not know yet that the shard has just left this node.
     private bool TryGoOn(ProposeRequest request, Replica? tombstone)
     {
         UsedNumbers used = tombstone?.Used ?? UsedOf(request.Shard);

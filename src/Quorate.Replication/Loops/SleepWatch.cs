@@ -25,10 +25,10 @@ internal sealed class SleepWatch(ShardLoop loop)
     /// <summary>True if all replicas sleep, and none waits for a flush.</summary>
     public bool IsIdle => _awake.Count + _toFlush.Count == 0;
 
-    /// <summary>The peers that need keepalives for this loop's replicas. A gauge.</summary>
+    /// <summary>The peers that need keepalives for this loop's replicas. Any thread may read it.</summary>
     public ImmutableArray<NodeId> KeepalivePeers { get; private set; } = [];
 
-    /// <summary>How often a sleeping replica has closed its files. A gauge.</summary>
+    /// <summary>How often a sleeping replica has closed its files. Any thread may read it.</summary>
     public long Rested { get; set; }
 
     /// <summary>Ticks a replica from now on.</summary>
@@ -53,7 +53,9 @@ internal sealed class SleepWatch(ShardLoop loop)
         _toFlush.Enqueue(replica);
     }
 
-    /// <summary>Gives the next tick to all parts of all replicas, because their deadlines may have moved.</summary>
+    /// <summary>
+    /// Makes the next tick run every component of every awake replica, because their deadlines may have moved.
+    /// </summary>
     public void EndQuiet()
     {
         foreach (Replica replica in _awake) { replica.Quiet.End(); }

@@ -5,23 +5,23 @@ namespace Quorate.Replication;
 /// <summary>
 /// Keeps the memtables and retained logs of all replicas of a node within <see cref="NodeConfig.WriteMemoryBytes"/>.
 /// Each replica also has limits of its own, but a node may have thousands of replicas. Each loop has one of these
-/// objects, which adds the gauges of the others to its own count.
+/// objects, which adds the other loops' counts to its own.
 /// </summary>
 internal sealed class WriteMemory(NodeConfig config)
 {
     private const int TicksPerCount = 4;
-    private const int SystemPart = 8; // Each system shard may always use this part of the budget.
+    private const int SystemPart = 8; // Each system shard may always use an eighth of the budget.
 
     private readonly List<Replica> _holders = []; // Also sleeping ones, which flush only after some seconds.
     private long _ticks;
     private long _share = long.MaxValue; // Half of the budget, divided among the large memtable users.
     private int _pressure;
-    private (int Holders, long Unflushed, int Writers, int Logs) _use; // Gauges.
+    private (int Holders, long Unflushed, int Writers, int Logs) _use; // Other loops read it.
 
     /// <summary>The bytes of flushed entries that each replica may keep for slow followers.</summary>
     public long RetainBytes { get; private set; } = config.LogRetainBytes;
 
-    /// <summary>The bytes of this loop's memtables at the last count. A gauge.</summary>
+    /// <summary>The bytes of this loop's memtables at the last count. Any thread may read it.</summary>
     public long UnflushedBytes => _use.Unflushed;
 
     /// <summary>True while the lack of memory may throttle a replica.</summary>

@@ -4,8 +4,8 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The first shard follows the membership of the cluster group. This class makes that group wait until the first shard
-/// has followed a change. In any other group it does nothing.
+/// The first shard (that of the default keyspace) follows the membership of the cluster group. This class makes the
+/// cluster group wait until the first shard has applied a change too. In any other group it does nothing.
 /// </summary>
 internal sealed class FirstShardWatch(ShardLoop loop, Replica replica, RaftCore raft)
 {
@@ -33,7 +33,9 @@ internal sealed class FirstShardWatch(ShardLoop loop, Replica replica, RaftCore 
         return _promoted.Count > 0;
     }
 
-    /// <summary>Notes the learners that a change has promoted. The standbys must not be updated yet.</summary>
+    /// <summary>
+    /// Notes the learners that a change has promoted. Call it before <see cref="ReplicaMembers.UpdateStandbys"/>.
+    /// </summary>
     public void NotePromotions(Membership before)
     {
         if (replica.Shard != ShardId.Cluster) { return; }

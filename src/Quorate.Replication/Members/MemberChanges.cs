@@ -122,8 +122,8 @@ internal sealed class MemberChanges(
     private bool NeedsSuccessor(MemberVerdict verdict) =>
         verdict.Steps.Contains(new MemberStep(MemberStepKind.Remove, loop.Config.Node)) && replica.HoldsLeadership;
 
-    // Before a voter is removed, its vote moves to a member on standby. If none can take it yet, the other voters must
-    // have a quorum without it. Returns true if the removal must wait.
+    // Before a voter is removed, its vote moves to a full member that has no vote. If none can take it yet, the other
+    // voters must have a quorum without it. Returns true if the removal must wait.
     private bool MoveVoteFirst(MemberVerdict verdict)
     {
         if (verdict.Steps is not [{ Kind: MemberStepKind.Remove, Node: var node }]) { return false; }

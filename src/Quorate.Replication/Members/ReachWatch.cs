@@ -5,8 +5,8 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Proposes the state machine's <see cref="IStateMachine.ReachNotice"/> when this replica becomes the leader, and
-/// whenever a member becomes unreachable. A member that a notice has omitted announces its return to the state machine
-/// itself.
+/// whenever a member becomes unreachable. The notice lists the reachable members. A member that was left out must
+/// announce its own return.
 /// </summary>
 internal sealed class ReachWatch(ShardLoop loop, Replica replica)
 {

@@ -5,8 +5,9 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// What a replica knows about the members of its group beyond Raft's membership: the node of each, and which are on
-/// standby. It keeps both in the shard's store. See Members.md.
+/// What a replica knows about the members of its group beyond Raft's membership: the node of each, and which are full
+/// members without a vote ("on standby", which is unrelated to the standby region). It keeps both in the shard's store.
+/// See Members.md.
 /// </summary>
 internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter scratch)
 {
@@ -66,7 +67,7 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
     }
 
     /// <summary>
-    /// The members and their parts as of the last applied entry, in order of id. A member that is on standby, or that
+    /// The members and their roles as of the last applied entry, in order of id. A member that is on standby, or that
     /// leaves a joint membership, counts as a voter.
     /// </summary>
     public ImmutableArray<Placement> Placements
@@ -208,7 +209,8 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
             standbys.Where(member => table.TraitsOf(PlaceOf(member)).Standby == StandbyRole.Demoting));
     }
 
-    // False from the switch's own change on. The entry that ends its joint membership finds no member left to promote.
+    // True until the switchover's joint change is applied. When the joint membership ends, no member is left to
+    // promote.
     private bool AwaitsPromotion(PlacementTable table) => table.Traits.Values.Any(
         member => member.Standby == StandbyRole.Promoting && !Membership.IsVoter(ReplicaOn(member.Node)));
 

@@ -36,7 +36,7 @@ internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
             }
         }
 
-        // A recovery has kept a replica of the cluster group that never got the records.
+        // A forced recovery has kept a replica of the cluster group that never received the records.
         if (state == ClusterRecordsState.Given && node.Find(ShardId.Cluster) is
             { ClusterRecords.State: ClusterRecordsState.Awaited, CanChangeMembers: true } recovered)
         {
@@ -51,7 +51,7 @@ internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
         else if (node.Find(ShardId.Cluster) is { Role: Role.Leader } cluster && !cluster.Membership.IsJoint
             && GroupChange.IsDone(cluster.Members.Placements, first.Members.Placements))
         {
-            // The learners have joined the new group too, as they join a keyspace's group.
+            // The new group now has all members of the first shard, including its learners.
             cluster.ProposeStep(first.Adoption);
         }
     }

@@ -5,9 +5,10 @@ namespace Quorate.Replication;
 /// <summary>Connects the <see cref="AgreedClock"/> to the other members and to the loops.</summary>
 public sealed partial class NodeCore : IClockSurroundings
 {
-    private long _lastStampAtOpening; // Covers the data loops' replicas, which the clock cannot read later.
+    // The newest timestamp in the data loops' replicas, which the system loop cannot read once those loops run.
+    private long _lastStampAtOpening;
 
-    /// <summary>The date on which the cluster's voters agree.</summary>
+    /// <summary>The wall-clock time on which the cluster's voters agree.</summary>
     public AgreedClock Clock { get; }
 
     NodeId IClockSurroundings.Self => Config.Node;

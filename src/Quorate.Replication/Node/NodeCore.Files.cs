@@ -7,7 +7,9 @@ namespace Quorate.Replication;
 /// <param name="IsConstant">True if the node never replaces it.</param>
 public readonly record struct RequiredFile(string Path, bool IsConstant)
 {
-    /// <summary>The replica that needs it. A successor has other files with the same paths.</summary>
+    /// <summary>
+    /// The replica that needs the file. A replica that replaces it has different files under the same paths.
+    /// </summary>
     internal Replica? Owner { get; init; }
 }
 

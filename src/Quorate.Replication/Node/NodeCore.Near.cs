@@ -36,10 +36,13 @@ public sealed partial class NodeCore
             ? replica.Engine.OpenReadView()
             : null;
 
-    /// <summary>True if this node can serve the shard, which a replica without a state cannot. Any thread.</summary>
+    /// <summary>True if this node has a replica with data that can serve the shard. Any thread.</summary>
     public bool Shows(ShardId shard) => WithState(shard)?.AwaitsLock(Keyspaces) == false;
 
-    /// <summary>The copy of the cluster's users in this node's replica; null without one. Any thread.</summary>
+    /// <summary>
+    /// The version of the cluster's users that this node's replica has applied; null if it has no usable replica. Any
+    /// thread.
+    /// </summary>
     public AccessMark? AccessOf(ShardId shard) => WithState(shard)?.Access;
 
     /// <summary>
@@ -74,7 +77,8 @@ public sealed partial class NodeCore
         Peek(shard) is { IsBlank: false, IsHalted: false, IsTombstoned: false, IsBehindRestore: false } replica
         && !replica.Membership.Voters.IsEmpty && !IsLeaving(replica) ? replica : null;
 
-    // Doors forward new requests for such a replica, and it answers the earlier ones before its shard removes it.
+    // New requests for a leaving replica are forwarded to other members, so it can answer the earlier ones before it is
+    // removed.
     private bool IsLeaving(Replica replica) =>
         !replica.IsVoter && Map is { Placements: { } table } map
         && table.Find(replica.Shard)?.PartOf(replica.Id) == ReplicaPart.None

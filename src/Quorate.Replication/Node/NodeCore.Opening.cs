@@ -91,7 +91,10 @@ public sealed partial class NodeCore
         return NodeIdentity.IsEncrypted(files) ?? (DirectoryAudit.HasData(files) && files.Exists(KeysFileName));
     }
 
-    /// <summary>The member that reported that this directory's member was given up; null if none did.</summary>
+    /// <summary>
+    /// The member that reported that a forced recovery declared this directory's member lost (gave it up); null if none
+    /// did.
+    /// </summary>
     /// <exception cref="CorruptFileException">The file is corrupt.</exception>
     public static NodeId? GivenUpBy(IFileSystem files)
     {
@@ -150,7 +153,8 @@ public sealed partial class NodeCore
     {
         (ShardDescriptor descriptor, ReplicaId self) = ReplicaStore.ReadDescriptor(Files, shard);
 
-        // If the WAL has no records of a replica, it has either left and been dropped, or has promised nothing yet.
+        // If the WAL has no records of a replica, it has either left and been dropped, or has not voted or acknowledged
+        // anything yet.
         if (!Map.IsDoneWith(Config.Node, shard, self, hasLeft: recovered is null || recovered.Tombstones.Contains(self))) { return new(this, descriptor, self, recovered); }
         Reconciler.FoundGone(shard);
         return null;
@@ -181,8 +185,8 @@ public sealed partial class NodeCore
         }
     }
 
-    // A replica that cannot be opened cannot wait for the others. What it has acknowledged is in the WAL, or in an
-    // earlier repair marker.
+    // A replica that cannot be opened is marked at once, without waiting until its peers hold its entries. The last
+    // entry that it may have acknowledged is in the WAL, or in an earlier repair marker.
     private void MarkDamaged(string directory, RecoveredShard? recovered, CorruptFileException damage)
     {
         LogPosition promised = recovered is { Entries: [.., var last] } ? last.Position
@@ -249,7 +253,7 @@ public sealed partial class NodeCore
             }
             catch (DiskException full) when (full.Fault == DiskFault.Full && IsUnfinished)
             {
-                // It has promised nothing. The node creates it again when there is room, as it would without a restart.
+                // It has not voted or acknowledged anything. The node creates it again when there is room.
             }
         }
 

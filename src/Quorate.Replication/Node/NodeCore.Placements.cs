@@ -6,7 +6,7 @@ namespace Quorate.Replication;
 /// <summary>The actual and the desired placement of replicas. See Placements.md.</summary>
 public sealed partial class NodeCore
 {
-    /// <summary>What this node knows about volumes. Any thread.</summary>
+    /// <summary>What this node knows about volumes, the shards that store object data in files. Any thread.</summary>
     public INodeVolumes Volumes => VolumeHost;
 
     internal NodeVolumes VolumeHost { get; }
@@ -15,8 +15,8 @@ public sealed partial class NodeCore
     public bool GivesBack => Reconciler.IsBusy;
 
     /// <summary>
-    /// The age of this standby member's oldest replica; null on any other member. It is
-    /// <see cref="TimeSpan.MaxValue"/> until every replica has caught up once since the start. Any thread.
+    /// The replication lag of this standby member: the staleness of its least recent replica. It is null on any other
+    /// member, and <see cref="TimeSpan.MaxValue"/> until every replica has caught up once since the start. Any thread.
     /// </summary>
     public TimeSpan? StandbyLag => Standby.Lag;
 
@@ -25,7 +25,7 @@ public sealed partial class NodeCore
     /// </summary>
     public ImmutableArray<NodeId> HoldersOf(ShardId shard) => Map.HoldersOf(shard, Map.IsStandby(Config.Node));
 
-    /// <summary>Begins a planned switch; see <see cref="PlacementChange.Switch"/>.</summary>
+    /// <summary>Begins a planned switchover to the standby region; see <see cref="PlacementChange.Switch"/>.</summary>
     public void Switch(NodeId to, Action<RequestOutcome> completed) => ChangeMap(HostCommand.Switch(to), completed);
 
     /// <summary>True if this node's replica of the shard was removed from its group. Any thread.</summary>
@@ -42,7 +42,10 @@ public sealed partial class NodeCore
     public void Move(PlacementChange.Move move, Action<RequestOutcome> completed) =>
         ChangeMap(HostCommand.Move(move), completed);
 
-    /// <summary>Replaces a site by an empty one on the same members, unless no other site is filled.</summary>
+    /// <summary>
+    /// Replaces a site (an independent full copy of a keyspace) with an empty one on the same members, provided that
+    /// another site has the data.
+    /// </summary>
     public void ReplaceSite(ShardId site, Action<RequestOutcome> completed) =>
         ChangeMap(HostCommand.Site(new(site, IsFilled: false)), completed);
 

@@ -5,16 +5,19 @@ using Quorate.Storage.Wal;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The table of replicas. Only the system loop changes it, and it needs a control turn for a data loop's replica.
+/// The table of replicas. Only the system loop changes it. To change a data loop's replica, it needs a control turn, in
+/// which all data loops pause.
 /// </summary>
 public sealed partial class NodeCore
 {
     internal bool Has(ShardId shard) => _replicas.ContainsKey(shard);
 
-    /// <summary>Finds a replica or tombstone, of which the caller reads only what any thread may read.</summary>
+    /// <summary>
+    /// Finds a replica or tombstone from any thread. The caller may read only its thread-safe members.
+    /// </summary>
     internal Replica? Peek(ShardId shard) => _replicas.GetValueOrDefault(shard);
 
-    /// <summary>Finds a replica or tombstone for a controller.</summary>
+    /// <summary>Finds a replica or tombstone. A data loop's replica may be used only in a control turn.</summary>
     internal Replica? FindAny(ShardId shard)
     {
         Replica? replica = Peek(shard);
@@ -24,7 +27,7 @@ public sealed partial class NodeCore
         return replica;
     }
 
-    /// <summary>Finds a replica for a controller.</summary>
+    /// <summary>Like <see cref="FindAny"/>, but ignores tombstones.</summary>
     internal Replica? Find(ShardId shard) => FindAny(shard) is { IsTombstoned: false } replica ? replica : null;
 
     /// <summary>Returns the loop for a replica that is about to be opened.</summary>
@@ -96,7 +99,7 @@ public sealed partial class NodeCore
             return null;
         }
 
-        // A map that is being rebuilt does not say yet what has left.
+        // While the cluster group's replica is being repaired, its map may be too old to show which replicas have left.
         if (Map.Places(shard) || Peek(ShardId.Cluster) is { IsRepaired: false }) { return null; }
         if (Has(shard) || IsStopping || Config.Machines(shard, machine) is null) { return null; }
         if (shard != ShardId.First && !ControlTurns.IsAtRest)

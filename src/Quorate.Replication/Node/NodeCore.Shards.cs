@@ -6,7 +6,8 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Calls for one shard. Those without a result are passed to the shard's loop. Those with a result need a control turn.
+/// Calls for one shard. Those without a result are passed to the shard's loop. Those with a result need a control turn,
+/// in which all data loops pause.
 /// </summary>
 public sealed partial class NodeCore
 {
@@ -34,7 +35,10 @@ public sealed partial class NodeCore
     public void TransferLeadership(ShardId shard, ReplicaId to) =>
         SendTo(shard, replica => replica.TransferLeadership(to));
 
-    /// <summary>As <see cref="TransferLeadership"/>, for an operator: it answers, and pins the leader.</summary>
+    /// <summary>
+    /// Transfers leadership for an operator. It reports the outcome, and pins the leader so that the planner does not
+    /// move it.
+    /// </summary>
     public void HandOver(HandOverRequest request)
     {
         ShardLoop loop = LoopOf(request.Shard) ?? SystemLoop;

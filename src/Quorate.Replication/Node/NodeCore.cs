@@ -5,9 +5,10 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// A member without its environment: its loops, its table of replicas, and the controllers that create, move and remove
-/// them. It is deterministic. Unless a method's documentation says otherwise, it must be called in a turn of the system
-/// loop. See Loops.md.
+/// The core of a cluster member, without threads, sockets or clocks: its event loops, its table of replicas, and the
+/// controllers that create, move and remove them. It is deterministic. Unless a method's documentation says otherwise,
+/// it must be called in a turn (one iteration) of the system loop, which is loop 0. A control turn is one in which all
+/// other loops pause. See Loops.md.
 /// </summary>
 public sealed partial class NodeCore : IDisposable
 {
@@ -114,15 +115,17 @@ public sealed partial class NodeCore : IDisposable
     /// <summary>The names of the keyspaces whose writes this node refuses for their quota. Any thread.</summary>
     public ImmutableArray<string> OverQuota => Quotas.Reached;
 
-    /// <summary>The members that this one has given up in a recovery. Any thread.</summary>
+    /// <summary>
+    /// The members that this one has recorded as permanently lost (given up) in a forced recovery. Any thread.
+    /// </summary>
     public ImmutableSortedSet<NodeId> GivenUpMembers => View.GivenUp.Members;
 
     /// <summary>True while no replica may campaign, because the member may have been given up. Any thread.</summary>
     public bool IsHeldBack => View.IsHeldBack;
 
     /// <summary>
-    /// True while it is held back beyond <see cref="NodeConfig.StartWaitTicks"/>, because the standby region may have
-    /// taken over. Any thread.
+    /// True if <see cref="IsHeldBack"/> has lasted beyond <see cref="NodeConfig.StartWaitTicks"/>, because the standby
+    /// region may have taken over. Any thread.
     /// </summary>
     public bool AwaitsStandby => View.AwaitsStandby;
 
@@ -196,7 +199,10 @@ public sealed partial class NodeCore : IDisposable
     /// <summary>Finds the loops that must get a frame. Any thread.</summary>
     /// <param name="from">The peer that sent it.</param>
     /// <param name="frame">The frame.</param>
-    /// <param name="heardAt">The caller keeps this number for the connection, and begins with -1.</param>
+    /// <param name="heardAt">
+    /// State that the caller keeps for each connection, initially -1: the last period in which the system loop got a
+    /// frame.
+    /// </param>
     /// <returns>One bit for each index of a loop.</returns>
     public uint LoopsFor(NodeId from, ReadOnlyMemory<byte> frame, ref long heardAt)
     {
@@ -282,7 +288,9 @@ public sealed partial class NodeCore : IDisposable
         SystemLoop.Adopt(view);
     }
 
-    /// <summary>The map has changed. This precedes the replies, so the creator of a keyspace finds it.</summary>
+    /// <summary>
+    /// Publishes a changed map. This happens before replies are sent, so a client that created a keyspace finds it.
+    /// </summary>
     internal void MapPublished(ShardMap map)
     {
         TakeoverWait.MapChanges(map);

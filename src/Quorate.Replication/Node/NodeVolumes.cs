@@ -4,7 +4,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The node's part in volumes. The loop replaces its immutable tables, so any thread can read them. See Volumes.md.
+/// The node's state for volumes, the shards that store object data in files outside the log. The system loop replaces
+/// its immutable tables, so any thread can read them. See Volumes.md.
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="placement">Knows the other members; null if the node takes no part in placement.</param>

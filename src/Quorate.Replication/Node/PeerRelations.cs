@@ -82,7 +82,9 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
         if (_mayHaveStrangers) { node.Control(Greet); }
     }
 
-    /// <summary>Sends the only frame that passes the fence.</summary>
+    /// <summary>
+    /// Notifies a member that a forced recovery declared it lost. This is the only frame that such a member is sent.
+    /// </summary>
     public void SendGivenUp(NodeId to, ImmutableArray<NodeId> members)
     {
         var frame = new ByteWriter();
@@ -91,7 +93,9 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
         node.SystemLoop.Host.Send(to, frame.WrittenMemory, isUrgent: true);
     }
 
-    /// <summary>Takes an item that is for the member. Returns false if it is malformed.</summary>
+    /// <summary>
+    /// Handles an item that is addressed to the member instead of a replica. Returns false if it is malformed.
+    /// </summary>
     public bool Receive(NodeId from, PeerItem item, ReadOnlySpan<byte> body)
     {
         switch (item)
@@ -175,7 +179,8 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
         foreach (NodeId stranger in strangers) { PeerFrame.AddGreeting(node.FrameTo(stranger), wantsAnswer: true); }
     }
 
-    // The peer no longer knows what it had promised, so it must not vote or acknowledge. Its operator must learn that.
+    // The peer has lost its votes and its log with its data directory, so its frames are ignored. It is notified, so
+    // that its operator finds out.
     private void Disown(NodeId from, ulong directory)
     {
         Probes.Disowned.Hit();

@@ -87,7 +87,7 @@ internal sealed class QuotaWatch(NodeCore node)
                 .Select(node.Find).OfType<Replica>(),
         ];
 
-        // The files of a sleeping replica shrink without a turn of its own.
+        // The files of a sleeping replica can shrink without the replica being visited.
         foreach (Replica replica in replicas) { replica.MeasureSize(); }
         bool isReached = Gate.TotalOf(keyspace) >= keyspace.QuotaBytes;
         long share = keyspace.QuotaBytes / keyspace.Shards.Count();

@@ -18,7 +18,7 @@ public enum ReadinessStep
     /// <summary>The cluster begins its placement map.</summary>
     PlacementMap,
 
-    /// <summary>The members create a keyspace that their settings promise.</summary>
+    /// <summary>The members create a keyspace that their configuration names.</summary>
     Creation,
 
     /// <summary>One shard of a keyspace answers.</summary>
@@ -70,7 +70,9 @@ public sealed record ReadinessFacts
     /// <summary>The keyspaces that the member has applied.</summary>
     public KeyspaceList Keyspaces { get; init; } = KeyspaceList.Empty;
 
-    /// <summary>True if other members hold <see cref="Readiness.Shard"/>, and this one is not to get it.</summary>
+    /// <summary>
+    /// True if other members hold <see cref="Readiness.Shard"/>, and this one is not assigned a replica.
+    /// </summary>
     public bool IsShardElsewhere { get; init; }
 
     /// <summary>How many members hold that shard.</summary>
@@ -79,7 +81,7 @@ public sealed record ReadinessFacts
     /// <summary>How many of them are this member or connected to it.</summary>
     public int ReachableHolders { get; init; }
 
-    /// <summary>The voters of the shard by the member's own replica; 0 if it has none.</summary>
+    /// <summary>The number of the shard's voters according to this member's replica; 0 if it has none.</summary>
     public int Voters { get; init; }
 
     /// <summary>How many of them are the member itself or connected to it.</summary>
@@ -99,13 +101,15 @@ public enum ReadinessCause
     KindUnsupported,
 }
 
-/// <summary>Something without which a member becomes ready.</summary>
-/// <param name="Missing">What it is, in words; for <see cref="ReadinessCause.KindUnsupported"/> a keyspace.</param>
+/// <summary>Something that was still missing when the member stopped waiting for it.</summary>
+/// <param name="Missing">
+/// A description of what is missing; for <see cref="ReadinessCause.KindUnsupported"/>, the keyspace's name.
+/// </param>
 /// <param name="Cause">Why the member does not wait any longer.</param>
 public sealed record ReadinessWarning(string Missing, ReadinessCause Cause);
 
 /// <summary>What a member does next.</summary>
 /// <param name="Objection">What its health checks report; null if it is ready.</param>
 /// <param name="Pause">How long it pauses before it gathers facts again.</param>
-/// <param name="Warnings">What it has given up with this decision.</param>
+/// <param name="Warnings">The waits that this decision has abandoned.</param>
 public sealed record ReadinessVerdict(string? Objection, TimeSpan Pause, ImmutableArray<ReadinessWarning> Warnings);

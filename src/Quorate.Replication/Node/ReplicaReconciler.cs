@@ -17,11 +17,13 @@ internal sealed class ReplicaReconciler(NodeCore node)
 
     private readonly SortedDictionary<ShardId, ReplicaId> _wanted = [];
 
-    // Discarded replicas, each with the shard and the index of the map that dropped it.
+    // Discarded replicas, each with the shard that stores the map, and the index at which the map dropped the replica.
     private readonly SortedDictionary<ShardId, (ShardId Keeper, LogIndex At)> _gone = [];
     private readonly SortedSet<ShardId> _noted = [];
     private readonly SortedSet<ShardId> _working = []; // A job is changing their files, or is about to.
-    private readonly SortedSet<ShardId> _rebuilt = []; // A takeover creates them from the old shard's half.
+
+    // Split children that a standby takeover creates from their parents' files.
+    private readonly SortedSet<ShardId> _rebuilt = [];
     private readonly List<Replica> _receiving = []; // Discarded, but a job would create the directory again.
     private Keyspace? _cluster; // Describes the cluster group like a keyspace.
     private ShardMap? _seen;
@@ -36,7 +38,10 @@ internal sealed class ReplicaReconciler(NodeCore node)
     private bool IsRemovedStandby => node.View.Standby is StandbyState.CatchingUp or StandbyState.Consistent
         && node.Peek(ShardId.Cluster) is { IsTombstoned: true };
 
-    /// <summary>Compares the replicas with the map, and starts the necessary jobs. It needs a control turn.</summary>
+    /// <summary>
+    /// Compares the replicas with the map, and starts the necessary jobs. It needs a control turn (all data loops
+    /// paused).
+    /// </summary>
     public void Reconcile()
     {
         if (!HasNews) { return; }
@@ -83,7 +88,9 @@ internal sealed class ReplicaReconciler(NodeCore node)
         Begin(shard, self);
     }
 
-    /// <summary>True if this standby member has no data of a split's new shard, but an older shard has it.</summary>
+    /// <summary>
+    /// True if this standby member has no data for the child of a split, but an ancestor shard here still has its rows.
+    /// </summary>
     public bool CanRebuild(ShardId shard) =>
         node.Keyspaces.Find(shard)?.SplitInto(shard) is { Voters.IsEmpty: false } split
         && node.Map.Wants(node.Config.Node, shard)
@@ -92,8 +99,9 @@ internal sealed class ReplicaReconciler(NodeCore node)
             || CanRebuild(split.Parent));
 
     /// <summary>
-    /// In a takeover, replaces a missing or empty replica with the old shard's half. It does nothing until the old
-    /// shard has made the split. An empty learner has promised nothing, so its id stays. It needs a control turn.
+    /// In a takeover by the standby region, recreates a missing or empty child replica from its parent's files. It does
+    /// nothing until the parent has applied the split. An empty learner has not voted or acknowledged anything, so it
+    /// keeps its id. It needs a control turn.
     /// </summary>
     public void Rebuild(ShardId shard)
     {
@@ -154,7 +162,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
     // Once the new shard has a leader, a node that has lost the parent starts empty, like one that joins later.
     private GroupSplit? SplitFor(ShardId shard, ReplicaId self) => StandbySplitFor(shard) ?? VoterSplitFor(shard, self);
 
-    // A standby member begins with the half too. If it waited for a snapshot, it would lack these slots meanwhile.
+    // A standby member also starts the child from the parent's files. If it waited for a snapshot, it would lack these
+    // slots meanwhile.
     private GroupSplit? StandbySplitFor(ShardId shard) =>
         node.View.Standby != StandbyState.None && Find(shard)?.SplitInto(shard) is { Voters.IsEmpty: false } split
         && node.Find(split.Parent) is { } parent && parent.Splits.MayGiveHalfOf(shard)
@@ -162,8 +171,9 @@ internal sealed class ReplicaReconciler(NodeCore node)
             ? split
             : null;
 
-    // The old shard's snapshot may be trimmed already, so it waits until the new shard has got its own.
-    // After a takeover it may repeat the split, and that half differs from the data that another member may have.
+    // True if the child must not start from the parent's files. A snapshot that the parent waits to install may lack
+    // the child's rows, so the child needs a snapshot of its own first. After a takeover, the parent may repeat the
+    // split, with rows that differ from the child's data on another member.
     private bool SkipsSplit(Replica parent, GroupSplit split) => node.View.Standby == StandbyState.Sealed
         ? split.Stage != SplitStage.Begun
         : parent.Gate.DelaysSnapshot && !parent.Splits.HasSplitOff(split.Child.Shard) && split.Stage >= SplitStage.Held;
@@ -261,7 +271,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     // The descriptor is written last. Without it, the files are ignored, and are created again from the parent's files.
     private void CreateHalf(GroupSplit split, ShardDescriptor descriptor, ReplicaId self, Prng random)
     {
-        // The parent reports when its files have the half.
+        // The parent notifies this class once the child's rows are flushed.
         if (node.Find(split.Parent)?.Splits.OpenHalf(descriptor.Shard) is not { } half) { return; }
         ShardLoop loop = node.Assign(descriptor.Shard);
         Replica? created = null;
@@ -331,7 +341,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
             _gone.Remove(shard);
             _working.Add(shard);
 
-            // The record takes the shard's own lane, so it follows all records of the replica that has left.
+            // The record goes through the shard's own WAL lane, so it follows all records of the replica that has left.
             ShardLoop loop = node.LoopOf(shard) ?? node.SystemLoop;
             LogBatch batch = loop.LogOf(shard).Open;
             Invariant.Holds(!node.Has(shard), $"the WAL would drop the records of {shard}, which is in use");

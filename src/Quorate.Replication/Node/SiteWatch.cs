@@ -4,8 +4,9 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// A node's duties for available keyspaces. It keeps on disk what it needs to restart alone, reports sites that have
-/// caught up, and replaces a site that is damaged and has no other replica, or was given up. See Sites.md.
+/// Maintains this node's sites. A site is a shard with a full copy of its keyspace's data, which keeps serving without
+/// the other sites. This class persists the commit indexes that the node needs to restart alone, and reports sites that
+/// have caught up. It replaces a site whose only replica is damaged, or whose members were removed. See Sites.md.
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="placement">Knows which members are heard; null if the node takes no part in that.</param>

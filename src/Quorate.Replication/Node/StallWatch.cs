@@ -17,7 +17,9 @@ internal sealed class StallWatch(NodeCore node, PlacementRunner? placement)
     private long _nextHandOver;
     private bool _isFull;
 
-    /// <summary>True from a batch that exceeds the limit until one meets it or none is left. Any thread.</summary>
+    /// <summary>
+    /// True from when a WAL batch exceeds the time limit until one completes in time or none is pending. Any thread.
+    /// </summary>
     public bool IsStalled { get; private set; }
 
     /// <summary>Checks the progress of the log, and transfers leaderships if the disk is stalled or full.</summary>

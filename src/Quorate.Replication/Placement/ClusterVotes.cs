@@ -4,9 +4,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Chooses the voters of the cluster group. Every member has a replica of that group, so a vote can move without
-/// copying data. Five voters suffice: more would slow elections and commits, and would help only if more than two
-/// members fail before their votes have moved.
+/// Chooses the voters of the cluster group, the Raft group that stores the cluster's metadata. Every member has a
+/// replica of that group, so a vote can move without copying data. Five voters suffice: more would slow elections and
+/// commits, and would help only if more than two members fail before their votes have moved.
 /// </summary>
 internal static class ClusterVotes
 {
@@ -17,8 +17,8 @@ internal static class ClusterVotes
     public const int Level = FeatureLevel.ManyKeyspaces;
 
     /// <summary>
-    /// Returns the desired role of each member. It is stateless and stable: any leader computes the same result, and a
-    /// finished choice is made again.
+    /// Returns the desired role of each member. It is stateless and stable: any leader computes the same result, and
+    /// the result does not change once it has been carried out.
     /// </summary>
     /// <param name="members">All members, with the full members marked as voters.</param>
     /// <param name="votes">True for a current voter. Ties are broken in its favor.</param>

@@ -5,7 +5,8 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The next membership change that moves a group towards the map. It is stateless, so any leader can continue.
+/// The next membership change that moves a group towards its desired replicas in the placement map. It is stateless, so
+/// any leader can continue.
 /// </summary>
 /// <param name="Steps">The steps, which form one change.</param>
 /// <param name="Places">The nodes of the new replicas.</param>
@@ -41,11 +42,12 @@ internal sealed record GroupChange(ImmutableArray<(MembershipStep Step, ReplicaI
 
         ReplicaId[] promoted = [.. now.Learners.Where(id => voters.Contains(id) && isInSync(id))];
 
-        // A voter that stays must exist first. Some nodes may have to delete another replica before theirs can vote.
+        // Voters are demoted only if a desired voter exists, or is promoted now. A node may have to delete an old
+        // replica before its new one can vote.
         if (promoted.Length > 0 || now.Voters.Any(voters.Contains))
         {
-            // A canceled newcomer may have been the reason for another replica's departure. The group does not shrink
-            // until the map has learned of that, because the map may then reinstate the other replica.
+            // The map may have canceled a new replica that was meant to replace a leaving voter. The group does not
+            // shrink until the map has dropped the canceled replica, because the map may then keep that voter.
             bool isHeld = wanted.Any(placement => placement.Part == ReplicaPart.None && !now.IsVoter(placement.Replica));
             int spare = now.Voters.Length + promoted.Length - (isHeld ? now.Voters.Length : Math.Min(now.Voters.Length, voters.Length));
             ReplicaId[] leaving = [.. now.Voters.Where(id => !voters.Contains(id)).OrderByDescending(isLost)];

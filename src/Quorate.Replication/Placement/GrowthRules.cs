@@ -2,17 +2,19 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Decides whether a keyspace may get more shards now, and says why not. See Splits.md.</summary>
+/// <summary>
+/// Decides whether a keyspace may be split into more shards now, and returns the reason if not. See Splits.md.
+/// </summary>
 public static class GrowthRules
 {
     private const string NoQuota =
         "the keyspace needs as much room below its quota as its largest shard takes; raise --quota-bytes";
 
-    /// <summary>Returns why a growth must not begin; null if it may.</summary>
+    /// <summary>Returns why adding shards must not begin; null if it may.</summary>
     /// <param name="report">The map and the members.</param>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="rewritesRows">True if all its rows will be written again.</param>
-    /// <param name="nameOf">Names a member. Default: by its id.</param>
+    /// <param name="nameOf">Formats a member's name for the message. Default: its id.</param>
     public static string? Objection(
         PlacementReport report, Keyspace keyspace, bool rewritesRows, Func<NodeId, string>? nameOf = null)
     {
@@ -24,7 +26,7 @@ public static class GrowthRules
             : DiskShortage(report, keyspace, rewritesRows ? sizes[0] : 0, nameOf ?? IdOf);
     }
 
-    /// <summary>Returns what the next step of a growth waits for; null if nothing.</summary>
+    /// <summary>Returns what blocks the next step of adding shards; null if nothing does.</summary>
     public static string? Obstacle(PlacementReport report, Keyspace keyspace, Func<NodeId, string>? nameOf = null)
     {
         ArgumentNullException.ThrowIfNull(report);
@@ -38,7 +40,7 @@ public static class GrowthRules
             return IsNearQuota(keyspace, sizes[0]) ? NoQuota : null;
         }
 
-        // A split ends only when every voter has done its part.
+        // A split completes only when every voter has created its replica of the new shard.
         if (HoldersOf(report, keyspace).FirstOrDefault(static member => !member.IsHeard) is { } silent)
         {
             return $"member {nameOf(silent.Node)} is unreachable; start or remove it";
@@ -61,7 +63,7 @@ public static class GrowthRules
     internal static bool IsSettled(PlacementTable table, Keyspace keyspace) =>
         keyspace.Shards.All(shard => table.Find(shard) is { } placed && placed.Wanted.SequenceEqual(placed.Members));
 
-    // Both halves of a split count the files of the whole until they have rewritten them.
+    // After a split, both shards count the full size of the shared files until compaction has rewritten them.
     private static bool LacksQuota(Keyspace keyspace, long[] sizes) => IsNearQuota(keyspace, sizes.Sum() + sizes.Max());
 
     private static string IdOf(NodeId member) => $"{member.Value:x}";

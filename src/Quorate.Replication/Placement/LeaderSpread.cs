@@ -3,7 +3,9 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Plans the transfers that spread leaderships over the members. Placements.md has the rules.</summary>
+/// <summary>
+/// Plans the leadership transfers that balance leaders across the members. Placements.md has the rules.
+/// </summary>
 internal sealed class LeaderSpread
 {
     private const int MaxSteps = 64;
@@ -14,7 +16,8 @@ internal sealed class LeaderSpread
     private readonly Dictionary<(NodeId, ShardId), HeldShard> _held = [];
     private readonly Dictionary<ShardId, NodeId> _leaders = [];
 
-    // The leaderships of a member in a sharded keyspace, and under the default id in all keyspaces.
+    // The number of shards that each member leads in each sharded keyspace. The default shard id holds its total over
+    // all keyspaces.
     private readonly Dictionary<(NodeId, ShardId Keyspace), int> _counts = [];
 
     public LeaderSpread(PlacementReport report)
@@ -56,15 +59,17 @@ internal sealed class LeaderSpread
         return steps.ToImmutable();
     }
 
-    /// <summary>The members that could lead a shard in place of its leader now.</summary>
+    /// <summary>The members that could take over a shard's leadership now.</summary>
     public IEnumerable<NodeId> Successors(ShardPlacements shard) =>
         Preferred(shard).Where(member => _leaders.ContainsKey(shard.Shard) && CanTakeOver(member, shard.Shard));
 
-    // etcd's clients and tools watch the leader of the first shard, so the other leaderships make room for it.
+    // The leader of the first shard is never moved, because etcd's clients and tools watch it. Neither is one that an
+    // operator has pinned.
     private bool MayMove(ShardPlacements shard) => shard.Shard != ShardId.First
         && _leaders.TryGetValue(shard.Shard, out NodeId leader) && !_held[(leader, shard.Shard)].IsPinned;
 
-    // This depends on the map alone, so a member that comes and goes does not change it.
+    // The voters that should lead the shard, by label and region. This depends only on the map, so a flapping member
+    // does not change it.
     private NodeId[] Preferred(ShardPlacements shard)
     {
         MemberTraits[] voters =
@@ -101,7 +106,7 @@ internal sealed class LeaderSpread
             (Leads(from, among) * _members[to].Weight) - ((Leads(to, among) + 1) * _members[from].Weight);
     }
 
-    // Every weight divides 12.
+    // Weights are 1 to 4, so multiplying by 12 keeps the division exact.
     private long LoadAfter(NodeId member, ShardId keyspace) =>
         12 * (Leads(member, keyspace) + 1) / _members[member].Weight;
 

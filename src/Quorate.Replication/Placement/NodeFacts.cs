@@ -18,19 +18,22 @@ public readonly record struct HeldShard(ShardId Shard, long Bytes, bool IsLeader
     /// <summary>See <see cref="ShardStatus.DeadBytes"/>.</summary>
     public long DeadBytes { get; init; }
 
-    /// <summary>The content of a volume; null for any other shard, and for a replica without a state.</summary>
+    /// <summary>
+    /// The amount of data in a volume (a shard of object data); null for any other shard, and for a replica without a
+    /// state.
+    /// </summary>
     public VolumeSize? Volume { get; init; }
 
     /// <summary>True if it leads because an operator has chosen it.</summary>
     public bool IsPinned { get; init; }
 
-    /// <summary>True if it should not take over: it lags, is damaged, or its member has just started.</summary>
+    /// <summary>True if it should not become the leader: it lags, is damaged, or its member has just started.</summary>
     public bool IsUnready { get; init; }
 
     /// <summary>The number of the shard's members that this node cannot reach, capped at 7.</summary>
     public int Unheard { get; init => field = Math.Min(value, MaxUnheard); }
 
-    /// <summary>The bytes per second that were written to it in about the last half minute.</summary>
+    /// <summary>Its write rate in bytes per second, over about the last half minute.</summary>
     public long RecentRate { get; init; }
 
     // From the lowest bit: leader | pinned | unready | unheard, 3 bits | rate in 4 KiB. Earlier releases know 0 and 1.
@@ -221,7 +224,7 @@ public sealed record NodeFacts(MemberTraits Traits)
     /// <summary>True if the member is reachable.</summary>
     public bool IsHeard => Silence == 0;
 
-    /// <summary>True if it has last reported that it takes no writes.</summary>
+    /// <summary>True if its last load report says that it refuses writes.</summary>
     public bool RefusesWrites => Load is { Pressure: >= PlacementPlan.Refuses };
 
     /// <summary>True if it has the label. Every member has the empty label.</summary>
@@ -275,6 +278,9 @@ public sealed record PlacementLimits
     /// </summary>
     public long SecondsOfWrites { get; init; } = 600;
 
-    /// <summary>False for the rule of release 4, which moves only leaders of shards with a factor.</summary>
+    /// <summary>
+    /// True to balance the leaders of all shards. False selects the rule of release 4, which balances only those of
+    /// shards with a replication factor. Default: true.
+    /// </summary>
     public bool SpreadsLeaders { get; init; } = true;
 }

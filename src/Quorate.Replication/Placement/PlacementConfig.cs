@@ -9,10 +9,15 @@ public sealed record PlacementConfig
     /// <summary>Its labels. Default: none.</summary>
     public Core.MemberLabels Labels { get; init; }
 
-    /// <summary>True if it becomes a standby member while it is a learner. Default: false.</summary>
+    /// <summary>
+    /// True if the node, while it is a learner, registers as a standby member for disaster recovery. Default: false.
+    /// </summary>
     public bool StandsBy { get; init; }
 
-    /// <summary>False only in simulations of a standby region of release 4. Default: true.</summary>
+    /// <summary>
+    /// True if a standby region distributes shards among its members, instead of keeping every shard on each. It is
+    /// false only in simulations of release 4. Default: true.
+    /// </summary>
     public bool SpreadsStandby { get; init; } = true;
 
     /// <summary>True if it encrypts its data directory.</summary>
@@ -52,8 +57,14 @@ public sealed record PlacementConfig
     /// <summary>The ticks between two load reports. Default: 500, five seconds.</summary>
     public int LoadTicks { get; init; } = 500;
 
-    /// <summary>Ticks for which a shard keeps a leader that a plan has given it. Default: 6,000, a minute.</summary>
-    /// <remarks>A third of it is enough if leaders spread, because each round then waits for new reports.</remarks>
+    /// <summary>
+    /// The cooldown after a planned leadership transfer, in ticks. It also paces the retries and timeouts of splits.
+    /// Default: 6,000, a minute.
+    /// </summary>
+    /// <remarks>
+    /// With <see cref="PlacementLimits.SpreadsLeaders"/>, the cooldown of transfers is a third of this, because each
+    /// round waits for new load reports.
+    /// </remarks>
     public int RestTicks { get; init; } = 6_000;
 
     /// <summary>The planner's limits.</summary>

@@ -24,7 +24,9 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
     /// <param name="nodes">All members of the cluster, in order of id.</param>
     /// <param name="limits">The planner's limits.</param>
     /// <param name="resting">The shards whose leader has changed recently.</param>
-    /// <param name="keyspaces">Shows which shards are sites. Default: none is.</param>
+    /// <param name="keyspaces">
+    /// Identifies the shards that are sites (independent full copies of a keyspace). Default: there are none.
+    /// </param>
     public static PlacementPlan Make(
         PlacementTable table, ImmutableArray<NodeFacts> nodes, PlacementLimits limits, IReadOnlySet<ShardId> resting,
         KeyspaceList? keyspaces = null)
@@ -143,7 +145,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         }
     }
 
-    // A site is misplaced after an offline restore, or when its member starts in another region.
+    // Moves misplaced sites (independent full copies of a keyspace). A site can be misplaced after an offline restore,
+    // or when its member restarts in another region.
     private static void ReturnSites(PlanDraft draft)
     {
         foreach (ShardPlacements shard in draft.Shards.Where(draft.Sites.ApplyTo).Where(draft.IsSettled))
@@ -156,7 +159,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         }
     }
 
-    // A replica lacks its label after a new tie, after a repair, or when its member starts without the label.
+    // Moves replicas to members with their keyspace's label. A replica can be elsewhere after the keyspace gets a new
+    // label, after a repair, or when its member restarts without the label.
     private static void FollowLabels(PlanDraft draft)
     {
         foreach (ShardPlacements shard in draft.Shards.Where(static one => one.Label.Length > 0).Where(draft.IsSettled))
@@ -171,7 +175,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         }
     }
 
-    // A replica that has its label keeps it. One that lacks it may move to another member without it.
+    // A replica on a member with the label moves only to another such member. Any other replica may move to a member
+    // without it.
     private static NodeId Successor(PlanDraft draft, ShardPlacements shard, NodeId holder) =>
         draft.Receiver(shard, holder, mayLackLabel: !draft.HasLabel(holder, shard));
 
@@ -227,7 +232,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         if (!draft.Steps.IsEmpty || placed.Any(static one => PlanDraft.HoldersOf(one).Length > one.Copies)) { return; }
         ShardPlacements[] movable = [.. placed.Where(draft.IsSettled)];
 
-        // A site of one replica needs two members while it moves, and its clients may rely on where it is.
+        // A site with one replica is not moved for balance: it needs two members while it moves, and its clients may
+        // rely on its location.
         movable = [.. movable.Where(shard => shard.Copies > 1 || !draft.Sites.ApplyTo(shard))];
 
         // The shards of each label are balanced among the members with that label, independently of other shards.
@@ -275,7 +281,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
             <= zones.Excess(holders, shard.Copies);
     }
 
-    // The rule until all members report pins. It leaves shards on all members alone, where operators choose leaders.
+    // Release 4's leader balancing, used until all members report pinned leaders. It skips the shards that every member
+    // holds, because operators choose their leaders.
     private static ImmutableArray<LeaderStep> Lead(PlanDraft draft, IReadOnlySet<ShardId> resting)
     {
         const int Whole = 1000; // The weight of one leadership.

@@ -5,9 +5,9 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Makes each group's membership match the <see cref="ShardMap"/>. A group's leader proposes the changes, and reports
-/// the result to the map. Placements.md explains why this needs no version of its own, and why a node may trust the
-/// map.
+/// Makes each group's membership match the <see cref="ShardMap"/>. The keeper is the shard that stores the map. A
+/// group's leader proposes the changes, and reports the result to the map. Placements.md explains why this needs no
+/// version of its own, and why a node may trust the map.
 /// </summary>
 internal sealed class PlacementReconciler(NodeCore node)
 {
@@ -25,14 +25,17 @@ internal sealed class PlacementReconciler(NodeCore node)
     private bool _mayAct;
     private long _heardTick;
 
-    // The ticks for which the keeper's group may lack a leader before this node transfers its leaderships. It grows
-    // each time, because that group itself may be down, and then no other member knows more.
+    // If the keeper has no leader for this many ticks, this node may be partitioned, and transfers its leaderships. The
+    // timeout grows each time, because the keeper itself may be down, and then a transfer does not help.
     private long _timeoutTicks;
 
     /// <summary>True if a read of the map has completed, or a report is ready to be proposed.</summary>
     public bool HasNews => _mayAct || _reports.Count > 0;
 
-    /// <summary>Compares the groups with the map once per heartbeat interval, or gives up their leadership.</summary>
+    /// <summary>
+    /// Once per heartbeat interval, compares the groups with the map, or transfers their leadership if this node's map
+    /// may be stale.
+    /// </summary>
     public void Tick()
     {
         if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping || node.FindAny(node.Map.Keeper) is not { } keeper) { return; }
@@ -53,7 +56,7 @@ internal sealed class PlacementReconciler(NodeCore node)
 
     /// <summary>
     /// Proposes the confirmed reports, and the next changes if a linearizable read has confirmed the map. It needs a
-    /// control turn.
+    /// control turn (all data loops paused).
     /// </summary>
     public void Reconcile()
     {
@@ -82,7 +85,8 @@ internal sealed class PlacementReconciler(NodeCore node)
         foreach (Replica replica in Led()) { Leave(replica); }
     }
 
-    // This member may have been removed, and another leader may know that. A site must keep serving its partition.
+    // This member may have been removed, and another leader may know that. A site (an independent full copy of a
+    // keyspace) keeps its leader, because it must serve during a network partition.
     private void HandAllOver()
     {
         foreach (Replica replica in Led().Concat(LedButUnlisted()))
@@ -91,7 +95,7 @@ internal sealed class PlacementReconciler(NodeCore node)
         }
     }
 
-    // The voters take turns, because two removed members would otherwise choose each other forever.
+    // The voters are chosen round-robin, because two removed members would otherwise choose each other forever.
     private void HandToNext(Replica replica, ImmutableArray<ReplicaId> voters)
     {
         ReplicaId next = voters.Where(id => id != replica.Id && replica.Peers.Hears(id))
@@ -170,16 +174,16 @@ internal sealed class PlacementReconciler(NodeCore node)
     private bool IsReported(Replica replica) => node.Map.Placements?.Find(replica.Shard) is not { } known
         || (replica.Members.Placements.SequenceEqual(known.Members) && !ListsGone(known, replica));
 
-    // A replica that has left is reported at once, because its node may be waiting to host a successor. Anything else
-    // is reported when the group matches the map, or has made progress and now waits.
+    // A replica that has left is reported at once, because its node may be waiting to host a replacement. Anything else
+    // is reported when the group matches the map, or has made progress and is now blocked.
     private bool MayReport(Replica replica) =>
         !_reporting.Contains(replica.Shard) && replica.CanChangeMembers && !IsReported(replica) && node.Map.Placements?.Find(replica.Shard) is { } known
         && (ListsGone(known, replica) || GroupChange.IsDone(replica.Members.Placements, known.Wanted)
             || HasNewVotersAndWaits(known, replica)
             || replica.Volume?.NeedsPlanner(known, node.VolumeHost.IsAlive) == true);
 
-    // The group may wait forever for a newcomer that is lost. The planner replaces that one only after the map shows
-    // that the others have arrived.
+    // The group may wait forever for a new replica whose node is lost. The planner replaces that replica only after the
+    // map shows that the other new ones have joined.
     private static bool HasNewVotersAndWaits(ShardPlacements known, Replica replica) =>
         replica.Members.Placements.Any(member => member.Part == ReplicaPart.Voter && !known.Members.Contains(member))
         && known.Wanted.Any(wanted => wanted.Part == ReplicaPart.Voter && !replica.Members.Placements.Contains(wanted));
@@ -187,8 +191,9 @@ internal sealed class PlacementReconciler(NodeCore node)
     private static bool ListsGone(ShardPlacements known, Replica replica) =>
         known.Wanted.Any(placement => placement.Part == ReplicaPart.None && !replica.Membership.Contains(placement.Replica));
 
-    // The map drops a leaving replica that is no longer a member, and its node then deletes it. No leader with an older
-    // map may add it again. This read of the group ensures that: any later leader reads the map after it.
+    // Confirms leadership with a linearizable read before the members are reported. The report makes the map drop the
+    // replicas that have left, and their nodes delete them, so no leader with an older map may add them again. Any
+    // later leader reads the map after this read.
     private void Confirm(Replica replica)
     {
         if (node.Map.Placements?.Find(replica.Shard) is not { } known) { return; }

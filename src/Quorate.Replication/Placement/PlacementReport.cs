@@ -15,7 +15,10 @@ public sealed record PlacedGroup(ShardPlacements Shard, ImmutableArray<NodeId> V
     /// <summary>True while a replica is being added or removed.</summary>
     public bool IsMoving => Coming.Length + Going.Length > 0;
 
-    /// <summary>True if it is a site, and enough sites of its keyspace serve.</summary>
+    /// <summary>
+    /// True if the shard is a site (an independent full copy of a keyspace), and enough sites are available for the
+    /// keyspace to serve.
+    /// </summary>
     public bool IsCovered { get; init; }
 
     /// <summary>The members that hold a replica although they lack the label of the keyspace.</summary>
@@ -44,19 +47,24 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// </summary>
     public PlacementPlan Plan => field ??= PlacementPlan.Make(Table, Nodes, Limits, Resting, Keyspaces);
 
-    /// <summary>Where the replicas of the standby region are.</summary>
+    /// <summary>
+    /// The placement of replicas in the standby region, the non-voting members for disaster recovery.
+    /// </summary>
     public StandbyLayout Standby => new(_withStandby, Keyspaces);
 
     /// <summary>The planner's next steps in the standby region.</summary>
     public ImmutableArray<PlacementStep> StandbySteps => new StandbyPlan(_withStandby, Nodes, Keyspaces).Make(Limits);
 
-    /// <summary>The keyspaces, which show what shards are sites.</summary>
+    /// <summary>The keyspaces, which identify the shards that are sites.</summary>
     public KeyspaceList Keyspaces { get; init; } = KeyspaceList.Empty;
 
     /// <summary>The shards whose leader has changed recently.</summary>
     public IReadOnlySet<ShardId> Resting { get; init; } = ImmutableSortedSet<ShardId>.Empty;
 
-    /// <summary>Shards that are known to work, although the map has their quorum rely on a removed member.</summary>
+    /// <summary>
+    /// Shards that are known to have a quorum, although by the map's stale member list they would need a removed
+    /// member.
+    /// </summary>
     public IReadOnlySet<ShardId> Shrinking { get; init; } = ImmutableSortedSet<ShardId>.Empty;
 
     /// <summary>The member that leads the cluster group, or none.</summary>
@@ -76,7 +84,7 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// <summary>The automatic splits that this node has begun since it started.</summary>
     public (long BySize, long ByLoad) AutomaticSplits { get; init; }
 
-    /// <summary>The clock of the cluster group.</summary>
+    /// <summary>The cluster group's clock, in milliseconds.</summary>
     public long Clock { get; init; }
 
     /// <summary>The number of sleeping replicas on this node.</summary>
@@ -122,11 +130,13 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
         }
     }
 
-    /// <summary>The state of an available keyspace's sites.</summary>
+    /// <summary>Counts the available and the lost sites of a keyspace that has sites.</summary>
     public SiteCensus CensusOf(Keyspace keyspace) =>
         new(keyspace, Table, Nodes.ToDictionary(static member => member.Node, static member => member.IsHeard));
 
-    /// <summary>True if the cluster is about to rebuild a site of the keyspace that was given up.</summary>
+    /// <summary>
+    /// True if the cluster is about to rebuild a site of the keyspace whose members were removed or drained.
+    /// </summary>
     public bool RebuildsSiteOf(Keyspace keyspace) => SiteRebuilds.Next(this, keyspace) is not null;
 
     /// <summary>The keyspaces with a site that shares a member with another, or is outside its region.</summary>
@@ -194,7 +204,8 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
             ? [.. voters, .. shard.Wanted.Where(static one => one.Part == ReplicaPart.Learner)]
             : [.. shard.Wanted.Where(static one => one.Part != ReplicaPart.None)];
 
-    // A site adds no redundancy while it is filling, or while it waits for its move to a member of its own.
+    // A site adds no redundancy while it is still copying data, or while it waits to move to a member that no other
+    // site uses.
     private PlacedGroup AsSite(PlacedGroup group, KeyspaceSite site)
     {
         Keyspace keyspace = Keyspaces.Find(site.Shard)!;

@@ -16,8 +16,12 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
     // The tick at which each member was last heard, or else first known.
     private readonly SortedDictionary<NodeId, long> _heard = [];
-    private readonly SortedDictionary<ShardId, long> _resting = []; // The age until which each shard keeps its leader.
-    private readonly SortedDictionary<ShardId, long> _splitAsked = []; // The age at each shard's last request.
+
+    // The NodeCore.Age until which each shard's leader is not moved again.
+    private readonly SortedDictionary<ShardId, long> _resting = [];
+
+    // The NodeCore.Age at which each shard's split was last requested.
+    private readonly SortedDictionary<ShardId, long> _splitAsked = [];
     private readonly SplitSurveys _surveys = new(node, config);
     private readonly WritePaces _paces = new();
     private readonly ReportedWriteRates _reportedRates = new();
@@ -37,8 +41,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     public IReadOnlySet<ShardId> Resting => _resting.Keys.ToHashSet();
 
     /// <summary>
-    /// True if this node leads the cluster group, and knows which members are reachable. Every member counts as
-    /// reachable for one election timeout, even one that has long been dead.
+    /// True if this node leads the cluster group, and knows which members are reachable. For the first election timeout
+    /// after it becomes the leader, every member appears reachable, even one that has long been dead.
     /// </summary>
     public bool IsPlanning => _isLeading && node.Now - _leadingSince > node.Config.Raft.ElectionTicks;
 
@@ -137,10 +141,10 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         node.Quotas.Heard(load);
     }
 
-    /// <summary>A standby member reports how far its replicas have come.</summary>
+    /// <summary>Records a standby member's report of its replicas' progress.</summary>
     public void Heard(NodeId from, Dictionary<ShardId, StandbyCopy> copies) => _copies[from] = copies;
 
-    /// <summary>True if a member was heard within the time of three reports.</summary>
+    /// <summary>True if a member was heard within the last three load report intervals.</summary>
     public bool HasHeardLately(NodeId member) =>
         node.Now - _heard.GetValueOrDefault(member, node.Now) <= 3L * config.LoadTicks;
 
@@ -153,7 +157,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         if (_reportedTick != 0 && !node.IsStopping) { node.Control(ReportLoad); }
     }
 
-    /// <summary>True if a member has last reported that it takes no writes.</summary>
+    /// <summary>True if a member's last load report says that it refuses writes.</summary>
     public bool RefusesWrites(NodeId member) =>
         _loads.GetValueOrDefault(member) is { Pressure: >= PlacementPlan.Refuses };
 
@@ -328,7 +332,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         _quiet = plan.Steps.IsEmpty && plan.Leaders.IsEmpty && _resting.Count == 0 ? (table, state) : (PlacementTable.Empty, 0);
     }
 
-    // A shard rests after a request, so that one which is rejected again and again does not hold up the others.
+    // A shard has a cooldown after each split request, so that one that is rejected repeatedly does not block the
+    // others.
     private void Split(PlacementTable table)
     {
         if (_inFlight > 0 || _loads.Values.All(static load => load.Splits.IsEmpty)) { return; }
@@ -364,7 +369,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
             else { replica.TransferToBest(voter => replica.PlaceOf(voter) == to && replica.Peers.IsCaughtUp(voter)); }
         });
 
-    // Load reports are seconds apart. A transfer counts as done until the next one, or each plan would move more.
+    // Load reports are seconds apart. A transfer is assumed complete until the next report, or each plan would move
+    // more leaders.
     private void AssumeTransferred(LeaderStep step)
     {
         foreach ((NodeId member, bool leads) in new[] { (step.From, false), (step.To, true) })

@@ -64,7 +64,7 @@ internal sealed class PlanDraft
     /// <summary>The rules for spreading replicas over zones.</summary>
     public ZoneRules Zones { get; }
 
-    /// <summary>Where the replicas of sites may be.</summary>
+    /// <summary>The placement rules for sites, the shards that are independent full copies of a keyspace.</summary>
     public SiteRules Sites { get; }
 
     /// <summary>All members, in order of id.</summary>
@@ -73,20 +73,27 @@ internal sealed class PlanDraft
     /// <summary>True if the plan has reached its maximum number of steps.</summary>
     public bool IsFull => _steps.Count >= _limits.MaxSteps;
 
-    /// <summary>The labels of the shards, in order. The empty label stands for those that are not tied.</summary>
+    /// <summary>
+    /// The distinct member labels that the shards require, in order. The empty label stands for shards that require
+    /// none.
+    /// </summary>
     public IEnumerable<string> Labels =>
         Shards.Select(static shard => shard.Label).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal);
 
-    /// <summary>The zones of the members with a label. A tied shard can be spread only over those.</summary>
+    /// <summary>
+    /// The zone rules for the members with a label. A shard that requires the label can use only their zones.
+    /// </summary>
     public ZoneRules ZonesOf(string label) =>
         label.Length == 0 ? Zones
         : _labelZones.TryGetValue(label, out ZoneRules? known) ? known
         : _labelZones[label] = ZoneRules.Of([.. Nodes.Where(node => node.Has(label))]);
 
-    /// <summary>True if the shard is about to be divided. A move that can wait would only delay that.</summary>
+    /// <summary>
+    /// True if the shard's keyspace is being split into more shards. Optional moves would only delay that.
+    /// </summary>
     public bool IsGrowing(ShardPlacements shard) => _keyspaces?.Find(shard.Shard) is { WantedShards: > 0 };
 
-    /// <summary>False if the shard is tied to a label that the member lacks.</summary>
+    /// <summary>False if the shard requires a label that the member lacks.</summary>
     public bool HasLabel(NodeId node, ShardPlacements shard) =>
         shard.Label.Length == 0 || Find(node)?.Has(shard.Label) == true;
 
@@ -99,7 +106,9 @@ internal sealed class PlanDraft
     /// <summary>The size of the shard's largest replica.</summary>
     public long SizeOf(ShardPlacements shard) => _sizes.GetValueOrDefault(shard.Shard);
 
-    /// <summary>True if a member has reported the shard as a volume.</summary>
+    /// <summary>
+    /// True if a member has reported the shard as a volume, which keeps object data in files outside its log.
+    /// </summary>
     public bool IsVolume(ShardPlacements shard) => _volumes.Contains(shard.Shard);
 
     /// <summary>True if an operator has chosen the member as the shard's leader.</summary>
@@ -117,7 +126,7 @@ internal sealed class PlanDraft
         if (_touched.Contains(shard.Shard) || shard.Members.IsEmpty) { return false; }
         if (Sites.ApplyTo(shard) && !shard.Members.Any(member => IsThere(member.Node))) { return false; }
 
-        // The target of the only replica has left the cluster.
+        // The only replica was moving to a member that has since left the cluster.
         if (shard.Wanted.All(static placement => placement.Part == ReplicaPart.None)) { return true; }
         Placement[] coming = [.. shard.Wanted.Where(placement => placement.Part != ReplicaPart.None && !shard.Members.Contains(placement))];
         return coming.Length > 0
@@ -195,7 +204,9 @@ internal sealed class PlanDraft
     /// Returns each member's share of the shards that have a replication factor, and how far it is above that share.
     /// Both are in the units of <see cref="UnitsOf"/>, and assume that each shard has its desired number of replicas.
     /// </summary>
-    /// <param name="label">Only the shards that are tied to this label count, and only its members have shares.</param>
+    /// <param name="label">
+    /// Only the shards that require this label count, and only the members that have it get shares.
+    /// </param>
     public SortedDictionary<NodeId, (long Above, long Share)> Shares(string label)
     {
         NodeDraft[] full = [.. Staying(label)];
@@ -233,7 +244,8 @@ internal sealed class PlanDraft
     private IEnumerable<NodeDraft> Staying(string label) => _nodes.Values.Where(
         node => node.Facts is { IsVoter: true, IsLost: false, Mode: not MemberMode.Leaving } && node.Facts.Has(label));
 
-    // Volumes fill disks beyond the limit for moves. A member that replaces such a disk must get all of them back.
+    // Volumes can fill disks beyond the usual limit for moves. The member that replaces such a disk must be able to
+    // receive all of them, so a repair may use a higher limit.
     private int RepairPercent(ShardPlacements shard, string label) =>
         IsVolume(shard) && !Staying(label).Any(node =>
             shard.Wanted.All(placement => placement.Node != node.Facts.Node)
@@ -249,7 +261,8 @@ internal sealed class PlanDraft
         shard.Wanted.All(placement => placement.Node != node.Facts.Node) && Sites.Allow(node.Facts.Node, shard) &&
         node.PercentWith(SizeOf(shard)) <= percent;
 
-    // Handing over the files may take long, and must not delay the repair of another replica.
+    // True for a leaving replica of a volume that stays only until its files are copied. That may take long, and must
+    // not delay the repair of another replica.
     private bool HandsOverFiles(ShardPlacements shard, Placement leaving) =>
         IsVolume(shard) && shard.Members.Contains(leaving with { Part = ReplicaPart.Learner });
 

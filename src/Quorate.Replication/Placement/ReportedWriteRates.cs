@@ -8,7 +8,7 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class ReportedWriteRates
 {
-    private const long KeptFor = 600_000; // Milliseconds: twice what WritePaces smooths over.
+    private const long KeptFor = 600_000; // Milliseconds: twice the smoothing period of WritePaces.
 
     private readonly Dictionary<ShardId, (long Pace, long Until)> _reported = [];
 

@@ -3,16 +3,19 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Chooses the initial voters of sites. See Sites.md.</summary>
+/// <summary>
+/// Chooses the initial voters of sites. A site is a shard with a full copy of its keyspace's data, which keeps serving
+/// without the other sites. See Sites.md.
+/// </summary>
 public static class SitePlaces
 {
-    /// <summary>Places one site for each region. It gets too few members if no more can hold it.</summary>
+    /// <summary>Places one site for each region. A site gets fewer members than requested if too few qualify.</summary>
     /// <param name="report">The members.</param>
     /// <param name="regions">The region of each new site, which is empty if the keyspace has no regions.</param>
     /// <param name="replicas">The replicas of each site.</param>
     /// <param name="taken">The members that hold the keyspace's other sites.</param>
     /// <param name="mayShare">
-    /// True if a site without a place of its own is to share members with other sites, as evenly as possible.
+    /// True to let sites share members, as evenly as possible, if there are too few members to keep them apart.
     /// </param>
     /// <param name="label">Members with this label come first. To allow no others, filter the report.</param>
     public static ImmutableArray<SitePlace> Choose(

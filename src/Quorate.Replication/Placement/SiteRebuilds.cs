@@ -3,10 +3,15 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Decides when and where a site is rebuilt that an operator has given up. See Sites.md.</summary>
+/// <summary>
+/// Decides when and where to rebuild a site (an independent full copy of a keyspace) whose members an operator has
+/// removed or drained. See Sites.md.
+/// </summary>
 internal static class SiteRebuilds
 {
-    /// <summary>The next replacement of one of a keyspace's sites; null if none is due or has a place.</summary>
+    /// <summary>
+    /// Returns the next site to replace, with its new members; null if none needs it, or no member can host it.
+    /// </summary>
     public static PlacementChange.Site? Next(PlacementReport report, Keyspace keyspace)
     {
         SiteCensus census = report.CensusOf(keyspace);

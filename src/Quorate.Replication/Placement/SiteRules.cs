@@ -2,13 +2,16 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Keeps each site in its region, and two sites off one member, while a plan is made.</summary>
-/// <param name="keyspaces">Shows which shards are sites.</param>
+/// <summary>
+/// The planner's rules for sites, the shards that are independent full copies of a keyspace. A site with a region stays
+/// in it, and sites without one use different members. See Sites.md.
+/// </summary>
+/// <param name="keyspaces">Identifies the shards that are sites.</param>
 /// <param name="table">The map.</param>
 /// <param name="steps">The steps of the plan so far.</param>
 internal sealed class SiteRules(KeyspaceList keyspaces, PlacementTable table, IEnumerable<PlacementStep> steps)
 {
-    /// <summary>True for a redundant shard with a replication factor. After an offline restore, it has none.</summary>
+    /// <summary>True for a site with a replication factor. After an offline restore, a site has none.</summary>
     public bool ApplyTo(ShardPlacements shard) => shard.Copies > 0 && keyspaces.RoleOf(shard.Shard).IsRedundant;
 
     /// <summary>False if the shard is a site that the member must not get.</summary>

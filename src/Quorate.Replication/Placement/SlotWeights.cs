@@ -4,11 +4,13 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>Adds up the bytes of a shard's rows by slot, and finds the slot that divides them best.</summary>
-/// <param name="slots">The shard's slots. Other rows, such as those that it has inherited, do not count.</param>
+/// <param name="slots">
+/// The shard's hash slots. Rows of other slots, such as those left over from a split, are ignored.
+/// </param>
 /// <param name="firstRow">The <see cref="ISplitMachine.RowsOf"/> of any slot.</param>
 internal sealed class SlotWeights(SlotRange slots, ReadOnlyMemory<byte> firstRow)
 {
-    private const int MinPart = 8; // The lighter half has at least an eighth of the threshold.
+    private const int MinPart = 8; // The smaller side of a split must exceed an eighth of the threshold.
 
     private readonly byte[] _prefix = firstRow[..^sizeof(ushort)].ToArray();
     private readonly long[] _bytes = new long[slots.Last - slots.First + 1];
@@ -25,10 +27,10 @@ internal sealed class SlotWeights(SlotRange slots, ReadOnlyMemory<byte> firstRow
     }
 
     /// <summary>
-    /// The first slot of the upper half. Of equally good slots, it is the nearest to the middle. Null if a split would
-    /// take too little away, because nearly all bytes are in one slot.
+    /// Returns the first slot of the upper half. Ties go to the slot nearest to the middle of the range. Returns null
+    /// if the smaller side would be too small, as when nearly all bytes are in one slot.
     /// </summary>
-    /// <param name="threshold">The bytes from which the shard should be split.</param>
+    /// <param name="threshold">The size in bytes above which the shard should be split.</param>
     public int? Median(long threshold)
     {
         (long total, long below, int middle) = (Total, 0, (slots.First + slots.Last + 1) / 2);

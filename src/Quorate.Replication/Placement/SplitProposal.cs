@@ -12,12 +12,16 @@ public enum SplitReason : byte
     Load = 1,
 }
 
-/// <summary>A split that a shard's leader has found useful.</summary>
+/// <summary>An automatic split that a shard's leader proposes in its load report.</summary>
 /// <param name="Shard">The shard.</param>
-/// <param name="LastSlot">Its last slot at the time. Any split changes that, and so voids the proposal.</param>
+/// <param name="LastSlot">
+/// The shard's last slot when it was measured. Any split changes that, which invalidates the proposal.
+/// </param>
 /// <param name="Slot">The first slot of the new shard.</param>
 /// <param name="Reason">Why it should be split.</param>
-/// <param name="Amount">Its bytes, or its bytes per second.</param>
+/// <param name="Amount">
+/// The shard's size in bytes, or its write rate in bytes per second, depending on the reason.
+/// </param>
 public sealed record SplitProposal(ShardId Shard, int LastSlot, int Slot, SplitReason Reason, long Amount)
 {
     internal const int MinEncodedBytes = 5;

@@ -5,16 +5,23 @@ namespace Quorate.Replication;
 /// <summary>Decides which proposed split begins next, from the map and the reports alone. See Splits.md.</summary>
 public static class SplitRules
 {
-    /// <summary>The shards up to which a keyspace grows by itself. One transaction can still use them all.</summary>
+    /// <summary>
+    /// The maximum number of shards that automatic splits give a keyspace. One transaction can still span them all.
+    /// </summary>
     public const int MaxShards = 128;
 
-    /// <summary>The shards per member up to which load splits a keyspace. More would find no idle processor.</summary>
+    /// <summary>
+    /// The maximum number of a keyspace's shards per member for splits by load. More shards would find no idle CPU.
+    /// </summary>
     public const int MaxBusyShardsPerMember = 8;
 
-    /// <summary>The replicas up to which automatic splits fill a member. Each needs memory.</summary>
+    /// <summary>Automatic splits stop when a member has this many replicas, because each one needs memory.</summary>
     public const int MaxReplicasPerMember = 1_000;
 
-    /// <summary>The shards up to which they fill a cluster. The other half of its limit is for new keyspaces.</summary>
+    /// <summary>
+    /// Automatic splits stop when the cluster has this many shards. The other half of its limit is reserved for new
+    /// keyspaces.
+    /// </summary>
     public const int MaxClusterShards = 5_000;
 
     /// <summary>Returns the split to begin, or null. Size goes before load, and larger amounts go first.</summary>
@@ -33,14 +40,15 @@ public static class SplitRules
         if (proposed.Length == 0 || report.Keyspaces.ShardCount >= MaxClusterShards) { return null; }
         Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report.Held();
 
-        // A recovery has lost the newest shards of the map. A new shard would get the number of one, and replace it.
+        // A member holds a shard whose id the map has not assigned, because a forced recovery lost the newest entries
+        // of the map. A new shard would reuse that id and replace the data.
         if (held.Any(shard => shard.Key.Value >= report.Keyspaces.Next.Value)) { return null; }
         Dictionary<NodeId, NodeFacts> members = report.Nodes.ToDictionary(static member => member.Node);
         HashSet<ShardId> unavailable =
             [.. report.Groups().Where(static group => group.IsUnavailable).Select(static group => group.Shard.Shard)];
         return proposed.FirstOrDefault(IsSafe);
 
-        // Both halves keep the files of the whole until they have rewritten them.
+        // After a split, both shards keep all of the parent's files until compaction has rewritten them.
         bool IsSafe(SplitProposal split)
         {
             Keyspace keyspace = report.Keyspaces.Find(split.Shard)!;
@@ -69,7 +77,7 @@ public static class SplitRules
             && keyspace.SlotsOf(split.Shard).Last == split.LastSlot;
     }
 
-    // A split ends only when every voter has done its part.
+    // A split completes only when every voter has created its replica of the new shard.
     private static bool CanSplit(NodeFacts? member, long bytes) =>
         member is { IsHeard: true, Mode: MemberMode.Full, Load: { Pressure: < PlacementPlan.Refuses } load }
         && load.Shards.Length < MaxReplicasPerMember && (load.TotalBytes == 0 || load.FreeBytes / 2 >= bytes);

@@ -6,13 +6,16 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Measures the shards that this member leads and that may split by themselves, and proposes where to split them. A
-/// shard below both thresholds costs two comparisons per load report. It runs in control turns; see Splits.md.
+/// Measures the size and the write rate of the shards that this member leads and that have automatic splits enabled,
+/// and proposes where to split them. A survey samples a shard's rows by hash slot, and runs only above a threshold.
+/// This class runs in control turns (all data loops paused). See Splits.md.
 /// </summary>
 internal sealed class SplitSurveys(NodeCore node, PlacementConfig config)
 {
-    private const int BusyReports = 12; // A minute by default.
-    private const int SurveysPerThreshold = 8; // A large shard is sampled again after it has changed by this part.
+    private const int BusyReports = 12; // Load reports for which a shard must stay busy: a minute by default.
+
+    // A large shard is sampled again after it has changed by an eighth of the threshold.
+    private const int SurveysPerThreshold = 8;
 
     private readonly SortedDictionary<ShardId, Watch> _watches = [];
     private bool _isSurveying;
@@ -79,7 +82,7 @@ internal sealed class SplitSurveys(NodeCore node, PlacementConfig config)
         watch.CountWrites(watch.NewWeights());
     }
 
-    // A busy shard is surveyed too, because only its state shows whether it is a cache.
+    // A busy shard is surveyed too, because only its stored state shows whether it is a cache, which cannot be split.
     private static bool IsDue(Watch watch)
     {
         if (watch.ByLoad is not null && watch.Surveyed.Tick < watch.BusySince.Tick) { return true; }

@@ -3,10 +3,15 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Chooses the initial voters of a volume. See Volumes.md.</summary>
+/// <summary>
+/// Chooses the initial voters of a volume, a shard that stores object data as files (chunks) outside its log. See
+/// Volumes.md.
+/// </summary>
 public static class VolumePlaces
 {
-    /// <summary>The number of a chunk's fragments that these members can hold together.</summary>
+    /// <summary>
+    /// The number of erasure-coded fragments of one chunk that these members can hold within the limit per zone.
+    /// </summary>
     public static int Capacity(IEnumerable<NodeFacts> members, ErasureScheme code)
     {
         NodeFacts[] staying = Staying(members);
@@ -14,7 +19,10 @@ public static class VolumePlaces
         return staying.CountBy(static member => member.Traits.Zone).Sum(zone => Math.Min(zone.Value, limit));
     }
 
-    /// <summary>Chooses members that can take a chunk now: all of a coded volume, or else a quorum.</summary>
+    /// <summary>
+    /// Chooses the members for a new volume. All of them must accept writes now if it is erasure-coded, and otherwise a
+    /// quorum.
+    /// </summary>
     /// <returns>Done; NoLeader if too few members are reachable; NoSpace if too few have room.</returns>
     internal static RequestOutcome Choose(
         PlacementReport report, Keyspace keyspace, ShardId volume, ErasureScheme code,

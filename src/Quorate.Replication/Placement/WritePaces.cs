@@ -19,7 +19,9 @@ internal sealed class WritePaces
     private readonly Dictionary<ShardId, (long Written, long Milliseconds, long Pace, long Reported)> _known = [];
     private readonly Dictionary<ShardId, long> _recent = [];
 
-    /// <summary>The rate at the last count. It is not rounded, and follows the load within a minute.</summary>
+    /// <summary>
+    /// The write rate as of the last sample. It is not rounded, and follows the load within a minute.
+    /// </summary>
     public long RecentOf(ShardId shard) => _recent.GetValueOrDefault(shard);
 
     /// <summary>Records a sample, and returns the rate to report.</summary>

@@ -20,7 +20,7 @@ internal sealed class AppliedCommands(int window)
     private LogIndex _lastRecord; // Invariant: it rises, because each entry is applied once and in order.
     private LogIndex _firstRecord; // The records before it are deleted.
 
-    /// <summary>The share of these records in <see cref="StorageEngine.Writes"/>.</summary>
+    /// <summary>The number of <see cref="StorageEngine.Writes"/> that these records account for.</summary>
     public ulong Writes { get; private set; }
 
     /// <summary>Reads the stored reply of an applied command; null if the record or the reply was not kept.</summary>

@@ -9,8 +9,8 @@ namespace Quorate.Replication;
 /// entries, small commands before large ones. Membership commands wait separately until they are validated.
 /// </summary>
 /// <remarks>
-/// While a backup pauses writes, they join the queue of large commands, and that queue waits. The rules that keep a
-/// connection's commands in order across the two queues then cover the pause too.
+/// While a backup pauses writes, the paused commands join the queue of large commands, and that queue waits. The rules
+/// that keep a connection's commands in order across the two queues then cover the pause too.
 /// </remarks>
 internal sealed class LeaderQueue(
     ShardLoop loop, Replica replica, RaftCore raft, IStateMachine machine, ProposalQueue proposals, OrderGate order,
@@ -313,6 +313,7 @@ internal sealed class LeaderQueue(
     }
 
     // A forwarded command has the member that sent it. A local one has the request whose buffer it uses. The command's
-    // identity cannot find that request, because a guest that arrives again replaces it under the same identity.
+    // identity cannot find that request, because a command that was taken over from another member and arrives again
+    // replaces it under the same identity.
     private readonly record struct Item(QueuedCommand Command, NodeId Origin, ProposeRequest? Request);
 }

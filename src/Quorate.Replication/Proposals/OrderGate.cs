@@ -55,7 +55,7 @@ internal sealed class OrderGate(AppliedCommands applied)
     /// <summary>Forgets all places: the queues were emptied, and another leader may overwrite the log.</summary>
     public void ForgetPlaces() => _places.Clear();
 
-    /// <summary>Records that a member has given up its ordered commands up to a sequence number.</summary>
+    /// <summary>Records that a member's ordered commands up to a sequence number have timed out there.</summary>
     /// <returns>True if the number is higher than the one known before.</returns>
     public bool GiveUp(ulong session, ulong sequence)
     {
@@ -64,7 +64,7 @@ internal sealed class OrderGate(AppliedCommands applied)
         return true;
     }
 
-    /// <summary>True if the command is ordered and its member has given it up.</summary>
+    /// <summary>True if the command is ordered and has timed out at its member.</summary>
     public bool IsGivenUp(in QueuedCommand command) =>
         command.After is not null && command.Sequence <= _givenUp.GetValueOrDefault(command.Session);
 }

@@ -24,8 +24,8 @@ internal sealed class WriteThrottle(Replica replica)
 
     private int Pressure => replica.Pressure;
 
-    // The runs of level 0 fall only when a compaction ends, which can take many seconds. Large commands therefore
-    // continue at the throttled rate, until level 0 has little more room than one of them can fill.
+    // The number of sorted runs in level 0 falls only when a compaction ends, which can take many seconds. Large
+    // commands therefore continue at the throttled rate, until level 0 has little more room than one of them can fill.
     private bool IsSmallOnly => Pressure >= SmallOnlyFrom
         && (replica.BacklogPressure >= SmallOnlyFrom || replica.Engine.Level0RoomBytes <= CommandAdmission.HugeBytes);
 

@@ -3,15 +3,18 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>The members with which one member continues the cluster, and those that they have given up.</summary>
+/// <summary>
+/// One member's view of the cluster after a forced recovery from quorum loss. Its side is the set of members with which
+/// it continues the cluster. The given-up members are those that this side declared permanently lost.
+/// </summary>
 /// <remarks>
 /// Format: u8 (1) | cluster u64 | node u64 | count varuint | members, each u64 | given-up members to the end, each
 /// id u64, time varint, peer URLs text.
 /// </remarks>
 /// <param name="Cluster">The cluster.</param>
 /// <param name="Node">The member that reports this.</param>
-/// <param name="Members">Its side, including itself.</param>
-/// <param name="GivenUp">The members that this side has given up.</param>
+/// <param name="Members">The members on its side, including itself.</param>
+/// <param name="GivenUp">The members that this side declared lost.</param>
 internal sealed record ClusterSide(
     ClusterId Cluster, NodeId Node, ImmutableArray<NodeId> Members, ImmutableArray<KnownMember> GivenUp)
 {
@@ -53,18 +56,19 @@ internal sealed record ClusterSide(
         return writer.ToArray();
     }
 
-    /// <summary>True if this side has given the member up.</summary>
+    /// <summary>True if this side declared the member lost.</summary>
     public bool HasGivenUp(NodeId member) => GivenUp.Any(one => one.Id == member);
 
     /// <summary>
-    /// True if this member must stop. If the sides have given up each other, the one that has given up fewer members
-    /// continues, or else the one that recovered first. Both sides come to the same result.
+    /// True if this member must stop because the other side declared it lost. If each side declared the other lost, the
+    /// side that declared fewer members lost continues, or else the one that recovered first. Both sides compute the
+    /// same result.
     /// </summary>
     public bool YieldsTo(ClusterSide other) => other.Cluster == Cluster && other.HasGivenUp(Node)
         && other.RankAgainst(this).CompareTo(RankAgainst(other)) < 0;
 
-    // The present sizes do not count, because a member that joins or leaves could make both sides stop.
-    // A member that both sides have given up is on neither side, so the id breaks every tie.
+    // Current member counts are ignored, because a member that joins or leaves could make both sides stop. Only lost
+    // members that are on the other side are compared. The two sides share none of those, so the id breaks every tie.
     private (int Losses, long Time, ulong Id) RankAgainst(ClusterSide other) => GivenUp
         .Where(one => other.Members.Contains(one.Id)).Select(one => (GivenUp.Length, one.GivenUpAt, one.Id.Value))
         .DefaultIfEmpty((int.MaxValue, 0L, 0UL)).Min();

@@ -6,13 +6,15 @@ namespace Quorate.Replication;
 
 /// <summary>A present or former member of the cluster.</summary>
 /// <param name="Id">The member.</param>
-/// <param name="GivenUpAt">The Unix time in milliseconds at which a recovery gave it up; 0 if none has.</param>
-/// <param name="PeerUrls">Where it last ran, separated by spaces; empty if that is unknown.</param>
+/// <param name="GivenUpAt">
+/// The Unix time in milliseconds at which a forced recovery declared it lost (gave it up); 0 if none has.
+/// </param>
+/// <param name="PeerUrls">Its last known peer addresses, separated by spaces; empty if they are unknown.</param>
 public sealed record KnownMember(NodeId Id, long GivenUpAt, string PeerUrls);
 
 /// <summary>
 /// The file "known-members", which keeps the addresses of members after their removal. Each line has the fields of a
-/// <see cref="KnownMember"/>, with the numbers in hexadecimal. One thread uses it.
+/// <see cref="KnownMember"/>, with the numbers in hexadecimal. This class is not thread-safe.
 /// </summary>
 public sealed class KnownMembers
 {
@@ -23,7 +25,9 @@ public sealed class KnownMembers
     private readonly IFileSystem _files;
     private ImmutableList<KnownMember> _saved = [];
 
-    /// <summary>Reads the file. A damaged one counts as empty, and the other members fill it again.</summary>
+    /// <summary>
+    /// Reads the file. A corrupt file counts as empty; its content is learned again from the other members.
+    /// </summary>
     public KnownMembers(IFileSystem files)
     {
         _files = files;
@@ -39,10 +43,12 @@ public sealed class KnownMembers
         }
     }
 
-    /// <summary>The other members, in the order in which this one has heard of them.</summary>
+    /// <summary>The other members, in the order in which this member learned of them.</summary>
     public ImmutableList<KnownMember> All { get; private set; } = [];
 
-    /// <summary>Merges what is known about a member. The earliest time and the latest address win.</summary>
+    /// <summary>
+    /// Merges information about a member. The earliest given-up time and the latest address are kept.
+    /// </summary>
     public void Note(KnownMember member)
     {
         if (All.Find(one => one.Id == member.Id) is not { } old)
@@ -57,7 +63,9 @@ public sealed class KnownMembers
         if (merged != old) { All = All.Replace(old, merged); }
     }
 
-    /// <summary>Writes the changes, without the oldest of the members that were removed in the ordinary way.</summary>
+    /// <summary>
+    /// Writes the file if anything has changed. Of the members that were removed normally, only the last 64 are kept.
+    /// </summary>
     public void Save(ImmutableArray<NodeId> present)
     {
         if (All == _saved) { return; }
@@ -69,7 +77,7 @@ public sealed class KnownMembers
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The disk refused, perhaps because it is full. The next call tries again.
+            // The write failed, perhaps because the disk is full. The next call tries again.
         }
     }
 

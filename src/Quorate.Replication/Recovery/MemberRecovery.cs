@@ -4,8 +4,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// One member's part in recovery from quorum loss. It keeps the fence between survivors and given-up members, and
-/// carries out the orders of a <see cref="RecoveryPlan"/>. See Recovery.md.
+/// One member's part in a forced recovery from quorum loss. It executes the orders of a <see cref="RecoveryPlan"/>, and
+/// maintains the fence: survivors exchange no traffic with the members that the operator declared lost (gave up). See
+/// Recovery.md.
 /// </summary>
 internal sealed class MemberRecovery(NodeCore node)
 {
@@ -19,7 +20,7 @@ internal sealed class MemberRecovery(NodeCore node)
         set => node.Publish(node.View with { GivenUp = value });
     }
 
-    /// <summary>Tells a peer that it was given up, if it was, at most once in a heartbeat interval.</summary>
+    /// <summary>If the peer was given up, notifies it of that, at most once per heartbeat interval.</summary>
     public void Notify(NodeId peer)
     {
         bool isRecent = _notifiedTick.TryGetValue(peer, out long tick) &&
@@ -30,25 +31,29 @@ internal sealed class MemberRecovery(NodeCore node)
     }
 
     /// <summary>
-    /// Takes another member's list of given-up members. If this member is on it, it records that and falls silent.
-    /// Otherwise it gives them up too, so that members that join later keep the fence.
+    /// Merges another member's list of given-up members. If this member is on the list, it records that and stops.
+    /// Otherwise it fences them too, which is how members that join later learn of the fence.
     /// </summary>
-    /// <param name="by">The member that reports them. It is ignored if this one has given it up.</param>
+    /// <param name="by">The member that sent the list. The list is ignored if that member is fenced.</param>
     /// <param name="members">The given-up members.</param>
     public void LearnGivenUp(NodeId by, ImmutableArray<NodeId> members)
     {
         if (node.View.Fences(by) || by == NodeId.None) { return; }
         if (!members.Contains(node.Config.Node))
         {
-            _ = GiveUp(members); // Without room on the disk, it learns again after its next start.
+            _ = GiveUp(members); // If the disk is full, this member learns the list again after its next start.
             return;
         }
 
         Yield(by, members);
     }
 
-    /// <summary>Records that this member was given up, tells the others on its side, and falls silent.</summary>
-    /// <param name="by">A member of the side that continues, even one that this member has given up in turn.</param>
+    /// <summary>
+    /// Records that this member was given up, notifies the other members that must stop, and begins to stop.
+    /// </summary>
+    /// <param name="by">
+    /// A member of the part of the cluster that continues. This member may have given it up in a separate recovery.
+    /// </param>
     /// <param name="members">The members that must stop.</param>
     public void Yield(NodeId by, ImmutableArray<NodeId> members)
     {

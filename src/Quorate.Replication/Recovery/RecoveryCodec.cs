@@ -5,14 +5,15 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The bytes of surveys and orders: a format byte, and then the fields in the order in which they are written here. A
-/// list is a count and its items. Neither is ever stored. Only those of standby members have their last fields.
+/// Encodes recovery surveys and orders: a format byte, and then the fields in the order in which they are written here.
+/// A list is a count followed by its items. The messages are never stored. Their trailing fields are optional, and
+/// concern only standby members.
 /// </summary>
 internal static class RecoveryCodec
 {
     private const byte SplitShard = 1;
-    private const byte VolumeShard = 2; // Only a cluster whose members all know volumes has one.
-    private const byte SiteShard = 3; // The same holds for sites.
+    private const byte VolumeShard = 2; // Sent only in clusters where all members support volumes.
+    private const byte SiteShard = 3; // Sent only in clusters where all members support sites.
 
     private const byte Format = 1;
     private const int MaxItems = 100_000; // A cluster has at most 10,000 shards.
@@ -234,7 +235,7 @@ internal static class RecoveryCodec
     private static Membership ReadMembership(ref ByteReader reader)
     {
         if (MembershipCodec.TryDecode(ref reader, out Membership? membership)) { return membership; }
-        reader.Raw(reader.Remaining + 1); // Fails the reader.
+        reader.Raw(reader.Remaining + 1); // Reading past the end marks the reader as failed.
         return Membership.Empty;
     }
 
@@ -256,7 +257,7 @@ internal static class RecoveryCodec
         foreach (T item in items) { write(writer, item); }
     }
 
-    // The list grows with the bytes that are there, whatever the count claims.
+    // The count is untrusted, so the list is not preallocated from it.
     private static ImmutableArray<T> ReadList<T>(ref ByteReader reader, Reader<T> read)
     {
         ImmutableArray<T>.Builder items = ImmutableArray.CreateBuilder<T>();

@@ -3,35 +3,51 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>The next steps for one survivor. An order may be lost, repeated or late.</summary>
+/// <summary>
+/// The recovery planner's instructions to one surviving member. An order may be lost, duplicated or delayed.
+/// </summary>
 /// <param name="Member">The survivor.</param>
 public sealed record RecoveryOrder(NodeId Member)
 {
-    /// <summary>The members that it is to record as given up.</summary>
+    /// <summary>The members to record as permanently lost (given up).</summary>
     internal ImmutableArray<NodeId> GiveUp { get; init; } = [];
 
-    /// <summary>True if this standby member is to drop the entries that it has not applied.</summary>
+    /// <summary>
+    /// True if this standby member must seal its replicas for a takeover, which drops their unapplied log entries.
+    /// </summary>
     internal bool Seals { get; init; }
 
-    /// <summary>If the region spreads its shards, the member seals only with this state, and never with 0.</summary>
+    /// <summary>
+    /// The <see cref="RegionSurvey.RestsAt"/> that the planner saw. If the standby region distributes shards among its
+    /// members, the member seals only if its state still matches this value, and never if the value is 0.
+    /// </summary>
     internal ulong RestsAt { get; init; }
 
-    /// <summary>If the region spreads its shards, the members that it asks for steps before it seals.</summary>
+    /// <summary>
+    /// The surviving members, which it asks about transaction steps before it seals. Empty unless the standby region
+    /// distributes shards among its members.
+    /// </summary>
     internal ImmutableArray<NodeId> Survivors { get; init; } = [];
 
-    /// <summary>The new shards of splits that this standby member is to create from the old shards' halves.</summary>
+    /// <summary>
+    /// The child shards of splits that this standby member must create from its replicas of their parents.
+    /// </summary>
     internal ImmutableArray<ShardId> Rebuild { get; init; } = [];
 
-    /// <summary>The shards whose replicas are to stop waiting for what only lost replicas knew.</summary>
+    /// <summary>
+    /// The shards whose replicas must stop waiting for lost peers to confirm their earlier votes and log entries.
+    /// </summary>
     internal ImmutableArray<ShardId> Waive { get; init; } = [];
 
-    /// <summary>The shards of which it has the best replica.</summary>
+    /// <summary>
+    /// The forced elections to start, for the shards whose most up-to-date replica is on this member.
+    /// </summary>
     internal ImmutableArray<ForcedElection> Elections { get; init; } = [];
 
-    /// <summary>The changes of the placement map that it is to propose.</summary>
+    /// <summary>The changes of the placement map to propose.</summary>
     internal ImmutableArray<PlacementChange.Reinstate> Reinstate { get; init; } = [];
 
-    /// <summary>The given-up members that it is to remove from the cluster.</summary>
+    /// <summary>The given-up members to remove from the cluster.</summary>
     internal ImmutableArray<NodeId> Expel { get; init; } = [];
 
     /// <summary>Reads what <see cref="Encode"/> wrote; null if the bytes are anything else.</summary>

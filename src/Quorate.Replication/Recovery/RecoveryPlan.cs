@@ -3,14 +3,18 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>What the operator has confirmed.</summary>
-/// <param name="GivenUp">The members that are lost for good: <see cref="RecoveryPlan.GivenUp"/>.</param>
+/// <summary>The operator's confirmation of a recovery plan.</summary>
+/// <param name="GivenUp">
+/// The members that the operator declares permanently lost; see <see cref="RecoveryPlan.GivenUp"/>.
+/// </param>
 public sealed record RecoveryRequest(ImmutableArray<NodeId> GivenUp)
 {
     /// <summary>Whether a shard without a surviving replica starts empty. Default: false, it stays lost.</summary>
     public bool StartsEmpty { get; init; }
 
-    /// <summary>Whether a takeover may proceed despite <see cref="RecoveryPlan.Gap"/>. Default: false.</summary>
+    /// <summary>
+    /// Whether a takeover by the standby region may proceed despite <see cref="RecoveryPlan.Gap"/>. Default: false.
+    /// </summary>
     public bool AllowsPartial { get; init; }
 }
 
@@ -19,28 +23,30 @@ public sealed record RecoveryRequest(ImmutableArray<NodeId> GivenUp)
 /// <param name="Keyspace">The name of its keyspace; empty for the cluster group.</param>
 public sealed record ShardRecovery(ShardId Shard, string Keyspace)
 {
-    /// <summary>The member with the best replica; none if no replica survives.</summary>
+    /// <summary>The member with the most up-to-date replica; none if no replica survives.</summary>
     public NodeId Source { get; init; }
 
     /// <summary>True if no replica survives. The keyspace can be deleted, or the shard can start empty.</summary>
     public bool IsLost => Source == NodeId.None;
 
-    /// <summary>The number of its voters. In a takeover, the non-voting replicas count too.</summary>
+    /// <summary>
+    /// The number of the shard's voters. In a takeover by the standby region, non-voting replicas count too.
+    /// </summary>
     public int Voters { get; init; }
 
     /// <summary>The number of those that survive with their data.</summary>
     public int SurvivingVoters { get; init; }
 
-    /// <summary>The end of the best replica's log, all of which is kept.</summary>
+    /// <summary>The last index of the most up-to-date replica. Its whole log is kept, except in a takeover.</summary>
     public LogIndex LastIndex { get; init; }
 
-    /// <summary>The last entry that the best replica knows to be committed.</summary>
+    /// <summary>The commit index of that replica.</summary>
     public LogIndex Commit { get; init; }
 
-    /// <summary>The timestamp of its newest write; 0 if it has none. Later writes may be lost.</summary>
+    /// <summary>The timestamp of that replica's newest write; 0 if it has none. Later writes may be lost.</summary>
     public long LastWriteUnixMilliseconds { get; init; }
 
-    /// <summary>The revision that it has applied; 0 if the keyspace has no revisions.</summary>
+    /// <summary>The revision that the replica has applied; 0 if the keyspace has no revisions.</summary>
     public long Revision { get; init; }
 
     /// <summary>True if the lost voters were a quorum, and so may have acknowledged writes by themselves.</summary>
@@ -48,36 +54,46 @@ public sealed record ShardRecovery(ShardId Shard, string Keyspace)
 }
 
 /// <summary>
-/// The state of a recovery from quorum loss, and its next steps. It is a pure function of the survivors' surveys, so
-/// the caller surveys, plans and sends the orders until the plan is done. See Recovery.md.
+/// The state of a recovery from quorum loss, and its next steps. It is a pure function of the surviving members' status
+/// reports (surveys). The caller collects the surveys, makes a plan, sends its orders, and repeats that until the plan
+/// is done. See Recovery.md.
 /// </summary>
 public sealed record RecoveryPlan
 {
     /// <summary>The members that take part.</summary>
     public ImmutableArray<NodeId> Survivors { get; init; } = [];
 
-    /// <summary>The members that the recovery gives up for good.</summary>
+    /// <summary>The members that the recovery declares permanently lost.</summary>
     public ImmutableArray<NodeId> GivenUp { get; init; } = [];
 
     /// <summary>The shards without a quorum. The cluster group comes first.</summary>
     public ImmutableArray<ShardRecovery> Shards { get; init; } = [];
 
-    /// <summary>The sites without a surviving replica that other sites of their keyspace can fill again.</summary>
+    /// <summary>
+    /// The sites (full copies of a keyspace's data) that have no surviving replica, but can be rebuilt from other
+    /// sites.
+    /// </summary>
     public ImmutableArray<ShardRecovery> LostSites { get; init; } = [];
 
-    /// <summary>True if all survivors are standby members, which then become the full members.</summary>
+    /// <summary>
+    /// True if all survivors are standby members (the non-voting region for disaster recovery). They then become the
+    /// full members.
+    /// </summary>
     public bool IsTakeover { get; init; }
 
     /// <summary>True if the takeover leaves no transaction half applied.</summary>
     public bool KeepsTransactions { get; init; }
 
-    /// <summary>Why a takeover by a region that spreads its shards would be partial; null if it is whole.</summary>
+    /// <summary>
+    /// Why a takeover could lose a shard or break transaction atomicity; null if it cannot. It is set only if the
+    /// standby members hold different shards.
+    /// </summary>
     public string? Gap { get; init; }
 
-    /// <summary>The number of the other shards.</summary>
+    /// <summary>The number of shards that need no recovery.</summary>
     public int HealthyShards { get; init; }
 
-    /// <summary>The reason why nothing may be done; null if there is none.</summary>
+    /// <summary>The reason why the recovery must not proceed; null if there is none.</summary>
     public string? Objection { get; init; }
 
     /// <summary>The members that would be given up, although they still answer. They cause an objection.</summary>

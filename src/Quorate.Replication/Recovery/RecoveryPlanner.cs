@@ -3,7 +3,11 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Makes one <see cref="RecoveryPlan"/>. Recovery.md has the steps and their reasons.</summary>
+/// <summary>
+/// Computes one <see cref="RecoveryPlan"/> from the surveys (status reports) of the surviving members. The keeper is
+/// the shard that stores the member list and the placement map. A takeover is a recovery in which only standby members
+/// survive. Recovery.md explains the steps.
+/// </summary>
 internal sealed class RecoveryPlanner
 {
     private readonly RecoverySurvey[] _surveys;
@@ -44,10 +48,11 @@ internal sealed class RecoveryPlanner
             };
         }
 
-        // The old shard still has these slots. It rejects the split, because its voters change.
+        // A takeover ignores the child of a split that has only begun, if no survivor has its data. The parent still
+        // owns those slots, and will reject the split because its voters change.
         foreach (MappedShard shard in _isTakeover ? map : [])
         {
-            // A new shard has both of these only while its split is at the stage Begun.
+            // A child shard has DependsOnSplit and initial voters together only while its split is at the stage Begun.
             bool isBegun = shard.Parent != default && shard.DependsOnSplit && !shard.InitialVoters.IsEmpty;
             if (isBegun && _shards[shard.Shard].Best is null) { _shards.Remove(shard.Shard); }
         }
@@ -57,7 +62,8 @@ internal sealed class RecoveryPlanner
         foreach (SurvivingShard shard in _shards.Values) { shard.IsBeingCreated = IsBeingCreated(shard); }
         foreach (ShardId shard in surveys.SelectMany(RebuiltBy)) { _shards[shard].IsBeingCreated = true; }
 
-        // A lost site must not start empty under its old id. Its keyspace lives on, and SiteRebuilds replaces it.
+        // A site is one of several full copies of a keyspace's data. A lost site must not start empty under its old id.
+        // The keyspace continues on the other sites, and SiteRebuilds replaces the lost one.
         _lostSites =
         [
             .. _shards.Values.Where(static one => one.Mapped.IsRedundant).GroupBy(static site => site.Mapped.Keyspace)
@@ -66,7 +72,7 @@ internal sealed class RecoveryPlanner
         ];
         foreach (SurvivingShard site in _lostSites) { _shards.Remove(site.Shard); }
 
-        // Its member deletes it as soon as it has read this map.
+        // True for a replica that the map has dropped. Its member will delete it as soon as it applies this map.
         bool IsDropped(MappedShard shard, ReplicaSurvey replica) =>
             !shard.Wanted.IsEmpty && shard.Wanted.All(wanted => wanted.Replica != replica.Id) &&
             (replica.Id < newest.NextReplica || replica.Id.Value == replica.Place.Node.Value);
@@ -102,7 +108,8 @@ internal sealed class RecoveryPlanner
         givenUp.UnionWith(_request?.GivenUp ?? []);
         IEnumerable<NodeId> answering = _surveys.SelectMany(static survey => survey.Hears).Concat(_survivors);
 
-        // The first plan also objects to a member that only its peers know. Later, replacements may be joining.
+        // The first plan also objects if a survivor hears any member that was not surveyed. Later plans do not, because
+        // replacement members may be joining by then.
         IEnumerable<NodeId> leftOut = _request is null && !isInterrupted ? answering.Except(_survivors) : [];
         ImmutableArray<NodeId> alive = [.. givenUp.Intersect(answering).Union(leftOut).Except(recorded)];
         plan = plan with { GivenUp = [.. givenUp], StillAnswering = alive };
@@ -113,8 +120,9 @@ internal sealed class RecoveryPlanner
             : plan with { Objection = $"{plan.Gap}; to take over anyway, run quorate recover --allow-partial" };
     }
 
-    // The planner checks before the fence, and again before the first seal, once no replica can apply more. In between,
-    // members may be replaying their logs.
+    // Checks that a takeover keeps transactions atomic. The check runs before the lost members are fenced. It runs
+    // again before the first member drops its unapplied entries (seals), once no replica can apply more. It is skipped
+    // in between, because members may be replaying their logs.
     private RecoveryPlan Judge(RecoveryPlan plan, TakeoverRules region, SortedSet<NodeId> recorded)
     {
         NodeId[] added = [.. plan.GivenUp.Intersect(_members).Except(recorded)];
@@ -137,16 +145,19 @@ internal sealed class RecoveryPlanner
 
     private static string NamesOf(IEnumerable<NodeId> members) => string.Join(", ", members);
 
-    // The removal is the last step. New members may join from then on, and need not answer yet.
+    // True if the given-up members have been removed, which is the last step. New members may join from then on, and
+    // must not count as lost because they do not answer yet.
     private bool AreConfirmedRemoved() => _request is { GivenUp.IsEmpty: false } && _keeper.Live.Any(replica =>
         replica.Place.Node == Leader && !replica.Places.Any(place => _request.GivenUp.Contains(place.Node)));
 
-    // A first shard that started empty names heirs again, under its new ids. A member joins that group only once.
+    // If the first shard was restarted empty, it names the cluster group's initial voters again, with new replica ids.
+    // A member has only one replica of that group, so any replica on the member counts.
     private static bool IsInClusterGroup(ReplicaSurvey replica, NodeId member) =>
         replica.Shard == ShardId.Cluster && replica.Place.Node == member;
 
-    // Such a replica begins with the group's first membership. If the group were forced without it, it could form a
-    // quorum of that membership with other late replicas.
+    // True if a survivor has yet to create its initial replica. That replica will start with the group's initial
+    // membership. If the group were forced without it, it could form a quorum of that membership with other late
+    // replicas.
     private bool IsBeingCreated(SurvivingShard shard) => shard.Mapped.InitialVoters.Any(one => IsAwaited(shard, one));
 
     private bool IsAwaited(SurvivingShard shard, ReplicaPlace voter) =>
@@ -160,7 +171,7 @@ internal sealed class RecoveryPlanner
         shard.Live.Any(replica => replica.Place.Node == member) ||
         shard.Mapped.InitialVoters.Any(voter => voter.Node == member && IsAwaited(shard, voter));
 
-    // No survivor has data of these new shards, but this one still has their rows in the shard that was split.
+    // The child shards of splits for which no survivor has data, but whose rows this member still has in the parent.
     private IEnumerable<ShardId> RebuiltBy(RecoverySurvey survey) =>
         survey.Rebuildable.Where(shard => _isTakeover && _shards.GetValueOrDefault(shard) is { Best: null });
 
@@ -244,7 +255,8 @@ internal sealed class RecoveryPlanner
             : plan with { Orders = [new(Leader) { Expel = expelled }], Waiting = "the given-up members are removed" };
     }
 
-    // The other shards are judged by the map, which is final only once its group has applied its whole log.
+    // The keeper is recovered first. The plan for the other shards depends on the map, which is final only once the
+    // keeper has applied its whole log.
     private string? RecoverRecords()
     {
         SurvivingShard? cluster = _shards.GetValueOrDefault(ShardId.Cluster);
@@ -288,19 +300,21 @@ internal sealed class RecoveryPlanner
         _elections.Add((places[0].Node, new(shard.Shard, shard.NextTerm, places, voters)));
     }
 
-    // The map and the shard may each have lost entries that the other one reflects. True if the map needs no change.
+    // The map and the shard may each have lost entries that the other one reflects. Returns true if they agree.
+    // Otherwise it orders a correction of the map.
     private bool IsMapped(SurvivingShard shard)
     {
         ImmutableArray<Placement> wanted = shard.Mapped.Wanted;
         if (wanted.IsEmpty || shard.IsBeingCreated || shard.IsForcing) { return true; }
         IEnumerable<Placement> changes = RemovedYetWanted(shard);
 
-        // A successor on the node of a leaving replica cannot be filled until that one has left.
+        // A replacement on the node of a leaving replica cannot receive data until the leaving replica is gone.
         bool hasDestination = wanted.Any(one => one.Part == ReplicaPart.Voter && _survivors.Contains(one.Node) &&
             wanted.Count(other => other.Node == one.Node) == 1);
         if (!shard.HasQuorum || !hasDestination)
         {
-            // A learner that was leaving a volume may have the last files, even some that the best log does not record.
+            // A volume keeps files outside its log. A learner that was leaving it may have the last copies of some,
+            // even ones that the most up-to-date log does not record.
             IEnumerable<ReplicaPlace> holders = shard.Mapped.KeepsFiles
                 ? shard.Staying.Select(static replica => replica.Place)
                 : [];
@@ -331,7 +345,8 @@ internal sealed class RecoveryPlanner
         _survivors.FirstOrDefault(survivor => _members.Contains(survivor) && !shard.Mapped.Wanted.IsEmpty &&
             shard.All.All(replica => replica.Place.Node != survivor));
 
-    // Always returns false, because a shard that has a log is then recovered like any other.
+    // Orders the next step of starting a lost shard empty. It always returns false: once the shard has a log, it is
+    // recovered like any other.
     private bool StartEmpty(SurvivingShard shard)
     {
         if (shard.IsForcing) { return false; }

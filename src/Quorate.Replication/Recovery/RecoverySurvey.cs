@@ -4,20 +4,22 @@ using Quorate.Raft;
 
 namespace Quorate.Replication;
 
-/// <summary>What one member knows by itself about its replicas and the cluster.</summary>
+/// <summary>
+/// One member's status report for a recovery from quorum loss: its local view of its replicas and of the cluster.
+/// </summary>
 /// <param name="Member">The member.</param>
 public sealed record RecoverySurvey(NodeId Member)
 {
-    /// <summary>The peers that it hears.</summary>
+    /// <summary>The peers from which it has recently received frames.</summary>
     internal ImmutableArray<NodeId> Hears { get; init; } = [];
 
-    /// <summary>The members that it has given up.</summary>
+    /// <summary>The members that it has recorded as permanently lost.</summary>
     internal ImmutableArray<NodeId> GivenUp { get; init; } = [];
 
-    /// <summary>The shard that stores the members and the map, as far as it knows.</summary>
+    /// <summary>The shard that stores the member list and the placement map, as far as this member knows.</summary>
     internal ShardId Keeper { get; init; }
 
-    /// <summary>The entry of that shard's log as of which <see cref="Map"/> holds.</summary>
+    /// <summary>The applied index of that shard, at which <see cref="Map"/> was read.</summary>
     internal LogIndex MapApplied { get; init; }
 
     /// <summary>The next replica id of the placement map; none if there is no placement map yet.</summary>
@@ -32,13 +34,13 @@ public sealed record RecoverySurvey(NodeId Member)
     /// <summary>Its replicas.</summary>
     internal ImmutableArray<ReplicaSurvey> Replicas { get; init; } = [];
 
-    /// <summary>Its state as a standby member.</summary>
+    /// <summary>Its state as a member of the standby region, the non-voting replicas for disaster recovery.</summary>
     internal StandbyState Standby { get; init; }
 
-    /// <summary>Null unless it is a standby member whose region spreads its shards.</summary>
+    /// <summary>Null unless it is a standby member, and its region distributes shards among its members.</summary>
     internal RegionSurvey? Region { get; init; }
 
-    /// <summary>True for a standby member from which a takeover would keep transactions whole.</summary>
+    /// <summary>True for a standby member whose applied state keeps transactions atomic in a takeover.</summary>
     public bool IsConsistentStandby => Standby == StandbyState.Consistent;
 
     /// <summary>The shards for which <see cref="ReplicaReconciler.CanRebuild"/> holds on a standby member.</summary>
@@ -81,13 +83,16 @@ public sealed record RecoverySurvey(NodeId Member)
 /// <param name="Keyspace">The name of its keyspace; empty for the cluster group.</param>
 internal sealed record MappedShard(ShardId Shard, string Keyspace)
 {
-    /// <summary>The voters with which its group began, or begins.</summary>
+    /// <summary>The initial voters of its Raft group.</summary>
     public ImmutableArray<ReplicaPlace> InitialVoters { get; init; } = [];
 
-    /// <summary>The shard that it is split from; 0 if there is none.</summary>
+    /// <summary>The shard that it was split from; 0 if there is none.</summary>
     public ShardId Parent { get; init; }
 
-    /// <summary>True if an empty replica would not own the slots that the map gives the shard.</summary>
+    /// <summary>
+    /// True if the shard has been split, or is the child of a split that has only begun. An empty replica would then
+    /// not own the slots that the map gives the shard.
+    /// </summary>
     public bool DependsOnSplit { get; init; }
 
     /// <summary>True if its replicas keep files that its log cannot restore.</summary>
@@ -140,7 +145,7 @@ internal enum ReplicaStates : byte
     /// <summary>Its damaged files were set aside, and it waits for a snapshot.</summary>
     Wiped = 4,
 
-    /// <summary>It leads, has applied the log that it took over, and can change the membership.</summary>
+    /// <summary>It is the leader, has applied the log of earlier terms, and can change the membership.</summary>
     Leading = 8,
 
     /// <summary>See <see cref="RaftCore.AwaitsPromises"/>.</summary>
@@ -149,7 +154,9 @@ internal enum ReplicaStates : byte
     /// <summary>See <see cref="RaftCore.IsForcing"/>.</summary>
     Forcing = 32,
 
-    /// <summary>It holds a forced change, and has not yet applied an entry after it.</summary>
+    /// <summary>
+    /// Its log has a forced membership change, and it has not yet applied an entry after that change.
+    /// </summary>
     Settling = 64,
 
     /// <summary>See <see cref="RaftCore.HasUncommittedForce"/>.</summary>
@@ -162,14 +169,17 @@ internal sealed record ReplicaSurvey(ShardId Shard, ReplicaPlace Place, Term Ter
     /// <summary>It votes for no candidate whose log ends before this entry.</summary>
     public LogPosition Promised { get; init; }
 
-    /// <summary>The membership as of <see cref="Commit"/>, and those that later entries of its log bring.</summary>
+    /// <summary>
+    /// The membership as of <see cref="Commit"/>, followed by the result of each later change in its log.
+    /// </summary>
     public ImmutableArray<Membership> Memberships { get; init; } = [Membership.Empty];
 
-    /// <summary>The nodes of all their members.</summary>
+    /// <summary>The node of each replica in those memberships.</summary>
     public ImmutableArray<ReplicaPlace> Places { get; init; } = [];
 
     /// <summary>
-    /// The timestamp of its newest command, or the later time up to which a standby replica is complete.
+    /// The timestamp of its newest command, or for a standby replica the last time at which it was caught up, if that
+    /// is later.
     /// </summary>
     public HybridTime LastStamp { get; init; }
 

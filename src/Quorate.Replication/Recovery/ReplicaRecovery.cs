@@ -7,8 +7,8 @@ namespace Quorate.Replication;
 /// <summary>A replica's part in a recovery from quorum loss: it reports its state and forces an election.</summary>
 internal sealed class ReplicaRecovery(Replica replica, RaftCore raft)
 {
-    // The last forced change that was applied since the replica was opened, or zero. Invariant: the replica reports
-    // that it is settling until it has applied a later entry.
+    // The index of the last forced membership change that was applied since the replica was opened, or zero. Invariant:
+    // the replica reports that it is settling until it has applied a later entry.
     private LogIndex _forcedAt;
 
     private ReplicaPlace Self => new(replica.Id, replica.Config.Node);

@@ -4,14 +4,15 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Keeps notifying the members that a recovery has given up, and finds out whether this member is one of them. They may
-/// have removed the survivors or given them up in turn, and then no longer contact them. The host carries the requests
-/// and the replies, and runs a round every second.
+/// Detects a split brain after a forced recovery. It keeps contacting the members that the recovery declared lost (gave
+/// up), and finds out whether this member is one of them. Those members may have removed the survivors, or given them
+/// up in a recovery of their own, and would then never contact them. The host sends the requests and replies, and runs
+/// a round every second.
 /// </summary>
 /// <remarks>
 /// A member trusts a <see cref="ClusterSide"/> only from an address that it has on record, where TLS authenticates the
-/// responder. An incoming request only prompts it to send its own. A request is: u8 (0x47) | u8 (1) | cluster u64 | the
-/// given-up member that the sender expects u64, or 0.
+/// responder. An incoming request can only trigger requests from this member. A request is: u8 (0x47) | u8 (1) |
+/// cluster u64 | the given-up member that the sender expects u64, or 0.
 /// </remarks>
 /// <param name="files">The data directory.</param>
 public sealed class SideWatch(IFileSystem files)
@@ -20,11 +21,15 @@ public sealed class SideWatch(IFileSystem files)
     private const byte Format = 1;
 
     private readonly KnownMembers _known = new(files);
-    private readonly Dictionary<NodeId, int> _compared = []; // How many given-up members each peer has described.
+
+    // For each peer, the number of this side's given-up members that its last reply listed.
+    private readonly Dictionary<NodeId, int> _compared = [];
     private volatile ClusterSide? _side;
     private volatile bool _isPrompted;
 
-    /// <summary>Answers the question of another watch; null if the bytes are another question. Any thread.</summary>
+    /// <summary>
+    /// Replies to another member's request; null if the bytes are a different kind of request. Any thread.
+    /// </summary>
     public byte[]? Answer(ReadOnlySpan<byte> question)
     {
         if (question is not [Kind, Format, ..]) { return null; }
@@ -56,7 +61,7 @@ public sealed class SideWatch(IFileSystem files)
         _side = new(cluster, self, members, [.. _known.All.Where(one => givenUp.Contains(one.Id))]);
     }
 
-    /// <summary>Takes an answer. If this member must stop, returns the arguments of <c>NodeCore.Yield</c>.</summary>
+    /// <summary>Processes a reply. If this member must stop, returns the arguments for <c>NodeCore.Yield</c>.</summary>
     public (NodeId By, ImmutableArray<NodeId> Members)? Take(ReadOnlySpan<byte> answer)
     {
         if (_side is not { } side || ClusterSide.Read(answer) is not { } other || other.Cluster != side.Cluster)
@@ -64,17 +69,18 @@ public sealed class SideWatch(IFileSystem files)
             return null;
         }
 
-        // This includes the members that have joined this side since, of which the other side knows nothing.
+        // Members that joined this side after the recovery must stop too, although the other side does not know them.
         if (side.YieldsTo(other)) { return (other.Node, [.. side.Members.Except(other.Members)]); }
         if (!side.Members.Contains(other.Node)) { return null; }
 
-        // The side agrees on the earliest times, and a member that joins later gets the addresses.
+        // Members of the same side merge their records, so that all use the earliest times and new members learn the
+        // addresses.
         foreach (KnownMember one in other.GivenUp.Where(one => side.HasGivenUp(one.Id))) { _known.Note(one); }
         _compared[other.Node] = other.GivenUp.Count(one => side.HasGivenUp(one.Id));
         return null;
     }
 
-    /// <summary>Ends a round. Returns the members to ask, each with its question.</summary>
+    /// <summary>Ends a round. Returns the members to contact, each with its request.</summary>
     public List<(KnownMember Member, byte[] Question)> Questions()
     {
         List<(KnownMember, byte[])> questions = [];

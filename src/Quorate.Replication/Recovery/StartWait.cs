@@ -3,9 +3,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Keeps a restarted member from campaigning while another member may have given it up. A survivor sends a given-up
-/// member only the notice of that, so any other frame shows that its sender has not given this member up. See
-/// Recovery.md.
+/// Keeps a restarted member from campaigning while a forced recovery may have declared it lost (given it up). A
+/// survivor sends such a member nothing but a notice of that, so any other frame proves that its sender has not given
+/// this member up. See Recovery.md.
 /// </summary>
 internal sealed class StartWait(NodeCore node)
 {
@@ -17,10 +17,14 @@ internal sealed class StartWait(NodeCore node)
         set => node.Publish(node.View with { IsHeldBack = value });
     }
 
-    /// <summary>Begins to wait, before the replicas open: a sole voter would campaign then.</summary>
+    /// <summary>
+    /// Begins the wait. It must be called before the replicas open, because a sole voter campaigns as it opens.
+    /// </summary>
     public void Begin() => IsWaiting = node.Config.StartWaitTicks > 0;
 
-    /// <summary>Takes the members to wait for from the opened replicas of the groups that store them.</summary>
+    /// <summary>
+    /// Reads the members to wait for from the first shard and the cluster group, once their replicas are open.
+    /// </summary>
     public void Opened()
     {
         if (!IsWaiting) { return; }
@@ -33,13 +37,13 @@ internal sealed class StartWait(NodeCore node)
         EndIfDue();
     }
 
-    /// <summary>A member has sent a frame.</summary>
+    /// <summary>Records that a frame has arrived from a member.</summary>
     public void Heard(NodeId member)
     {
         if (IsWaiting) { _unheard.Remove(member); }
     }
 
-    /// <summary>Ends the wait if that is due, or else asks the silent members again.</summary>
+    /// <summary>Ends the wait if possible, or else contacts the silent members again.</summary>
     public void Tick()
     {
         if (!IsWaiting) { return; }

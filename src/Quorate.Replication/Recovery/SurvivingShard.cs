@@ -4,12 +4,15 @@ using Quorate.Raft;
 
 namespace Quorate.Replication;
 
-/// <summary>The surviving replicas of one shard: whether they are a quorum, which is best, and which vote.</summary>
+/// <summary>
+/// Evaluates the surviving replicas of one shard for a recovery: whether they form a quorum, which has the most
+/// up-to-date log (the best one), and which will vote afterwards.
+/// </summary>
 internal sealed class SurvivingShard
 {
-    private readonly ReplicaSurvey[] _logs; // The best comes first.
+    private readonly ReplicaSurvey[] _logs; // The replicas that have a log, the most up-to-date first.
 
-    /// <summary>Judges a shard.</summary>
+    /// <summary>Evaluates a shard.</summary>
     /// <param name="mapped">What the newest map says about it.</param>
     /// <param name="replicas">Its replicas on the survivors, without those that the map has dropped.</param>
     public SurvivingShard(MappedShard mapped, IEnumerable<ReplicaSurvey> replicas)
@@ -43,7 +46,9 @@ internal sealed class SurvivingShard
     /// <summary>True if the survivors are a quorum now, and after every change that the best log holds.</summary>
     public bool HasQuorum { get; }
 
-    /// <summary>True if a survivor has yet to create an initial replica, so that no verdict is possible.</summary>
+    /// <summary>
+    /// True if a survivor has yet to create an initial replica, so that the shard cannot be evaluated yet.
+    /// </summary>
     public bool IsBeingCreated { get; set; }
 
     /// <inheritdoc cref="RecoveryPlan.IsTakeover"/>
@@ -57,7 +62,9 @@ internal sealed class SurvivingShard
     public IEnumerable<ReplicaSurvey> Staying =>
         Live.Where(replica => Best?.Memberships[^1].Contains(replica.Id) == true);
 
-    /// <summary>True while a forced change is under way, or not yet known on the disks of a quorum.</summary>
+    /// <summary>
+    /// True while a forced membership change is in progress, or a quorum has yet to persist that it is committed.
+    /// </summary>
     public bool IsForcing => Live.Any(static replica => replica.Is(ReplicaStates.Forcing)) ||
         (HasQuorum && Staying.Any(static replica => replica.Is(ReplicaStates.Settling)));
 
@@ -66,8 +73,8 @@ internal sealed class SurvivingShard
         [.. _logs.Where(replica => replica == Best || Best!.Memberships.Any(known => known.Contains(replica.Id)))];
 
     /// <summary>
-    /// The voters after a forced change: the surviving voters, or else the best learner. A takeover gives all standby
-    /// members a vote in the cluster group. The map then does the same for the other shards.
+    /// The voters after a forced change: the surviving voters, or else the best learner. A takeover by the standby
+    /// region gives all standby members a vote in the cluster group. The map then does the same for the other shards.
     /// </summary>
     public ImmutableArray<ReplicaPlace> NewVoters
     {

@@ -134,7 +134,7 @@ internal sealed partial class Replica
     /// <summary>The <see cref="IStateMachine.Revision"/> of the published state.</summary>
     public long Revision { get; private set; }
 
-    /// <summary>Changes with the published state, but not with an entry that only carries the time.</summary>
+    /// <summary>A counter that changes with the published state, except by entries that only carry the time.</summary>
     public ulong Changes { get; private set; }
 
     /// <summary>The transactions in the published state.</summary>
@@ -190,7 +190,7 @@ internal sealed partial class Replica
     /// <summary>The <see cref="IStateMachine.Access"/> of the published state. Any thread.</summary>
     public AccessMark Access { get; private set; } = AccessMark.None;
 
-    /// <summary>The last result of <see cref="MeasureSize"/>. A gauge.</summary>
+    /// <summary>The last result of <see cref="MeasureSize"/>. Any thread.</summary>
     public long LastSize { get; private set; }
 
     /// <summary>False while a restore fills the shard, or while it keeps the rows of a split's new shard.</summary>
@@ -200,8 +200,8 @@ internal sealed partial class Replica
     public long MeasureSize() => LastSize = _engine.DiskBytes - _engine.DeadValueBytes + _engine.UnflushedBytes;
 
     /// <summary>
-    /// True if the cluster is locked and this new, restored or recovered replica has not applied the lock yet. No
-    /// client may reach it then. Any thread.
+    /// True if the cluster requires authentication (is locked), and this new, restored or recovered replica has not
+    /// applied that yet. No client may reach it then. Any thread.
     /// </summary>
     public bool AwaitsLock(KeyspaceList list) => list.IsLocked && (Shard == ShardId.First
         ? !Access.RequiresLogin

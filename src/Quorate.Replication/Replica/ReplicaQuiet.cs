@@ -3,8 +3,9 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Reduces the cost of ticks and heartbeats for a replica that is awake but has no work. Raft and the shard's clock
-/// still get every tick. See Sleep.md.
+/// Reduces the cost of ticks and heartbeats for a replica that is awake but has no work (is quiet). Raft and the
+/// shard's clock still get every tick, but its other components (parts) do not. A visit is the loop's processing of the
+/// replica in a flush. See Sleep.md.
 /// </summary>
 internal sealed class ReplicaQuiet(
     ShardLoop loop, Replica replica, RaftCore raft, ReplicaClock clock, ReplicaReports reports, ReplicaCleanup cleanup,

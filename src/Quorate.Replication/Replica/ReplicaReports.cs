@@ -25,7 +25,8 @@ internal sealed class ReplicaReports(
 
     private bool IsDamaged => replica.Damage is not null || HasLastingDamage;
 
-    // Doors refuse some requests at once if there is no leader. During a transfer, those requests must wait instead.
+    // Protocol front ends refuse some requests at once if there is no leader. During a transfer, those requests must
+    // wait instead.
     private ReplicaId Leader =>
         loop.Config.Placement is { Limits.SpreadsLeaders: true } ? raft.ExpectedLeader : raft.Leader;
 

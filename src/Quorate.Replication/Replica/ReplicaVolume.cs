@@ -2,7 +2,10 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>The additional state of a replica whose shard is a volume. See Volumes.md.</summary>
+/// <summary>
+/// The additional state of a replica of a volume, a shard that stores object data in files outside its log. Its
+/// replicated state (the ledger) records which replica has which file. See Volumes.md.
+/// </summary>
 internal sealed class ReplicaVolume(ShardLoop loop, Replica replica, IVolumeMachine machine)
 {
     /// <summary>The replica's id and the directory of its files.</summary>

@@ -2,22 +2,24 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>How far the restore of a shard has come. The numbers are stored.</summary>
+/// <summary>The stage of a shard's restore from a backup (a dump). The numbers are stored.</summary>
 public enum RestoreStage : byte
 {
     /// <summary>Records are arriving.</summary>
     Loading = 1,
 
-    /// <summary>All records have arrived, and the machine derives others from them.</summary>
+    /// <summary>
+    /// All records have arrived, and the state machine is rebuilding the data that derives from them.
+    /// </summary>
     Sealed = 2,
 
-    /// <summary>Only the last step is missing.</summary>
+    /// <summary>The derived data is complete. The shard has yet to be opened to clients.</summary>
     Derived = 3,
 
-    /// <summary>The machine has refused records.</summary>
+    /// <summary>The dump had invalid records.</summary>
     Failed = 4,
 
-    /// <summary>The records are the machine's state.</summary>
+    /// <summary>The restore is complete.</summary>
     Done = 5,
 
     /// <summary>The shard is unused, and is about to be deleted in favor of a restored keyspace.</summary>
@@ -25,26 +27,27 @@ public enum RestoreStage : byte
 }
 
 /// <summary>
-/// The host's record of a shard's restore. Key: 00 'R'. Value: format u8 (1) | stage u8 | id u64 | source u64 | batches
-/// varuint | partial bytes varuint | sealed at varuint | revision, compacted, clock varint | kept users u8.
+/// The progress of a shard's restore, which the replication layer keeps in the shard's store. Key: 00 'R'. Value:
+/// format u8 (1) | stage u8 | id u64 | source u64 | batches varuint | partial bytes varuint | sealed at varuint |
+/// revision, compacted, clock varint | kept users u8.
 /// </summary>
-/// <param name="Stage">How far it has come.</param>
+/// <param name="Stage">The current stage.</param>
 /// <param name="Id">As <see cref="KeyspaceRestore.Id"/>.</param>
 /// <param name="Source">As <see cref="KeyspaceRestore.Source"/>.</param>
 public sealed record RestoreState(RestoreStage Stage, ulong Id, ulong Source)
 {
     private const byte Format = 1;
 
-    /// <summary>True if the store holds a part of a dump.</summary>
+    /// <summary>True if a restore has begun and is not complete, so that the store may hold a partial dump.</summary>
     public bool IsFilling => Stage < RestoreStage.Done;
 
     /// <summary>The number of batches that were written.</summary>
     internal ulong Batches { get; init; }
 
-    /// <summary>The size of the stored pieces of a large record.</summary>
+    /// <summary>The bytes stored so far of a large record that spans several batches.</summary>
     internal int PartialBytes { get; init; }
 
-    /// <summary>The entry that ended the records.</summary>
+    /// <summary>The index of the first Seal command, which follows the last batch of records.</summary>
     internal LogIndex SealedAt { get; init; }
 
     internal RestorePoint Point { get; init; }
@@ -70,7 +73,9 @@ public sealed record RestoreState(RestoreStage Stage, ulong Id, ulong Source)
         return state;
     }
 
-    /// <summary>True if a replica has not applied the end of the restore that fills its shard.</summary>
+    /// <summary>
+    /// True if the shard is being restored, and this replica has not applied the end of that restore.
+    /// </summary>
     /// <param name="keyspace">The keyspace, as the map has it.</param>
     /// <param name="shard">One of its shards.</param>
     /// <param name="store">The replica's state.</param>
@@ -80,7 +85,9 @@ public sealed record RestoreState(RestoreStage Stage, ulong Id, ulong Source)
         return Read(store) is { } state ? state.IsFilling : Fills(keyspace, shard);
     }
 
-    /// <summary>True if a shard gets its first state from a restore, and not from a split or as an empty one.</summary>
+    /// <summary>
+    /// True if a shard gets its initial state from a restore, instead of from a split or by starting empty.
+    /// </summary>
     internal static bool Fills(Keyspace keyspace, ShardId shard) =>
         keyspace.Restore is not null && keyspace.SplitInto(shard) is null && keyspace.RoleOf(shard).TakesDump;
 

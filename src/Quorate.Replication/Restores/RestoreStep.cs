@@ -8,22 +8,29 @@ public enum RestoreAction : byte
     /// <summary>Asks whether the shard is unused, and changes nothing.</summary>
     Check = 1,
 
-    /// <summary>Begins to fill an unused shard. It takes over from an earlier restore, if the machine can.</summary>
+    /// <summary>
+    /// Begins to restore an unused shard. It replaces an unfinished restore, if the state machine supports that.
+    /// </summary>
     Begin = 2,
 
     /// <summary>Adds the next batch of records.</summary>
     Write = 3,
 
-    /// <summary>Ends the records, and then derives others from them. It is repeated until it is done.</summary>
+    /// <summary>
+    /// Marks the end of the records, and rebuilds the data that derives from them. The client repeats it while the
+    /// reply is <see cref="RestoreReply.More"/>.
+    /// </summary>
     Seal = 4,
 
-    /// <summary>Makes the records the machine's state.</summary>
+    /// <summary>Completes the restore, and opens the shard to clients.</summary>
     Open = 5,
 
     /// <summary>Removes what an unfinished restore has written. The id 0 means any restore.</summary>
     Cancel = 6,
 
-    /// <summary>Makes an unused shard refuse all commands for good, so that another keyspace can replace it.</summary>
+    /// <summary>
+    /// Makes an unused shard refuse all client commands permanently, so that another keyspace can replace it.
+    /// </summary>
     Close = 7,
 }
 
@@ -33,13 +40,16 @@ public enum RestoreReply : byte
     /// <summary>The entry's feature level was too low. Nothing happened.</summary>
     TooEarly = 0,
 
-    /// <summary>It was done, now or before.</summary>
+    /// <summary>The step is complete, or was already.</summary>
     Done = 1,
 
-    /// <summary>A part was done, and the step is to be sent again.</summary>
+    /// <summary>The step is partly complete. The client must send it again.</summary>
     More = 2,
 
-    /// <summary>The shard is open, with its former users; see <see cref="IRestoreRules.Complete"/>.</summary>
+    /// <summary>
+    /// The restore is complete, but the shard kept its existing users instead of the dump's; see
+    /// <see cref="IRestoreRules.Complete"/>.
+    /// </summary>
     KeptUsers = 3,
 
     /// <summary>Clients have written to the shard.</summary>
@@ -51,13 +61,17 @@ public enum RestoreReply : byte
     /// <summary>An earlier step is missing.</summary>
     OutOfOrder = 6,
 
-    /// <summary>The records are not those of a dump of this kind. The restore can only be canceled.</summary>
+    /// <summary>
+    /// The step is malformed, or its records are invalid for this kind of keyspace. After invalid records, the restore
+    /// can only be canceled.
+    /// </summary>
     Invalid = 7,
 }
 
 /// <summary>
-/// A host command that fills a shard from a dump. Each is idempotent. Layout: 00 | 20 | action u8 | id u64 | source u64
-/// | number varuint | partial u8 | revision, compacted, clock varint | records to the end. See Restores.md.
+/// One step of restoring a shard from a backup (a dump). It is a log command that the replication layer applies itself,
+/// and is safe to repeat. Layout: 00 | 20 | action u8 | id u64 | source u64 | number varuint | partial u8 | revision,
+/// compacted, clock varint | records to the end. See Restores.md.
 /// </summary>
 /// <param name="Action">What it does.</param>
 /// <param name="Id">The restore that it belongs to.</param>
@@ -67,30 +81,32 @@ public readonly record struct RestoreStep(RestoreAction Action, ulong Id)
     public const int MaxRecordBytes = 80 * 1024 * 1024;
 
     private const byte Kind = 20;
-    private const long MaxNumber = long.MaxValue / 4; // Revisions and times can be added to it.
+    private const long MaxNumber = long.MaxValue / 4; // Leaves room to add revisions and times without overflow.
 
     /// <summary>
-    /// For <see cref="RestoreAction.Begin"/>, as <see cref="KeyspaceRestore.Source"/>. For
-    /// <see cref="RestoreAction.Open"/>, the Unix time that the source's <see cref="HistoryEpoch"/> had reached.
+    /// For <see cref="RestoreAction.Begin"/>, see <see cref="KeyspaceRestore.Source"/>. For
+    /// <see cref="RestoreAction.Open"/>, the Unix time that the <see cref="HistoryEpoch"/> of the dumped shard had
+    /// reached.
     /// </summary>
     public ulong Source { get; init; }
 
     /// <summary>
     /// For a write, the number of its batch, from 0. For a seal, the number of batches. For
-    /// <see cref="RestoreAction.Open"/>, 1 if the shard continues the history of its source, and otherwise 0.
+    /// <see cref="RestoreAction.Open"/>, 1 if the shard keeps the dump's <see cref="HistoryEpoch"/>, and 0 if it begins
+    /// a new one.
     /// </summary>
     public ulong Number { get; init; }
 
     /// <summary>For a write: true if it is a piece of a large record, which the next batch continues.</summary>
     public bool IsPartial { get; init; }
 
-    /// <summary>For <see cref="RestoreAction.Seal"/>.</summary>
+    /// <summary>For <see cref="RestoreAction.Seal"/>: the dump's revisions and clock.</summary>
     public RestorePoint Point { get; init; }
 
     /// <summary>True if this <see cref="RestoreAction.Open"/> begins no <see cref="HistoryEpoch"/>.</summary>
     internal bool ContinuesHistory => Number == 1;
 
-    /// <summary>True if a shard can continue from <see cref="Point"/>.</summary>
+    /// <summary>True if the revisions and the clock in <see cref="Point"/> are in range.</summary>
     internal bool HasValidPoint =>
         Point is { Revision: >= 1 and <= MaxNumber, Compacted: >= -1, Clock: >= 0 and <= MaxNumber }
         && Point.Compacted <= Point.Revision;
@@ -115,7 +131,7 @@ public readonly record struct RestoreStep(RestoreAction Action, ulong Id)
     /// <summary>True if a command is a step of a restore.</summary>
     internal static bool Is(ReadOnlySpan<byte> command) => command is [0, Kind, ..];
 
-    /// <summary>True if a command brings records, and therefore needs space as a client's write does.</summary>
+    /// <summary>True if a command carries records, and therefore needs disk space like a client's write.</summary>
     internal static bool IsWrite(ReadOnlySpan<byte> command) => command is [0, Kind, (byte)RestoreAction.Write, ..];
 
     /// <summary>Reads a command for which <see cref="Is"/> holds; null if it is malformed.</summary>

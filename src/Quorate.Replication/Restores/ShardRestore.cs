@@ -4,26 +4,32 @@ using Quorate.Storage.Engine;
 
 namespace Quorate.Replication;
 
-/// <summary>Applies the steps that fill a replica from a dump, and hides it meanwhile. See Restores.md.</summary>
+/// <summary>
+/// Applies the steps that restore a replica from a backup (a dump), and hides the partial data from clients meanwhile.
+/// See Restores.md.
+/// </summary>
 internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachine machine, ReplicaClock clock)
 {
     private RestoreState? _state;
     private bool _mayLag = true; // False once the replica is known not to be waiting for a restore.
 
-    /// <summary>True if the machine must get no command.</summary>
+    /// <summary>True if client commands are rejected, because the shard is being restored or was closed.</summary>
     public bool RefusesCommands { get; private set; }
 
-    /// <summary>True from the start of a restore until the shard opens.</summary>
+    /// <summary>True from the start of a restore until it is complete, and for a shard that was closed.</summary>
     public bool IsUnderWay => _state is { Stage: RestoreStage.Closed } or { IsFilling: true };
 
     /// <summary>
-    /// True while no further entry may be applied. A dump has the newer versions of a key first, but the engine assumes
-    /// that memory holds newer versions than files do. So all records go to files before anything looks one up.
+    /// True while no further entry may be applied. A dump lists the newest version of a key first, but the engine
+    /// assumes that memtables hold newer versions than files do. All records must therefore be flushed before any is
+    /// read.
     /// </summary>
     public bool AwaitsFlush => _state is { Stage: RestoreStage.Sealed } state && machine.SortsNewestFirst
         && Store.Flushed.Index < state.SealedAt;
 
-    /// <summary>True if clients can find the keyspace, but this replica lacks a part of its dump. Any thread.</summary>
+    /// <summary>
+    /// True if the map shows the restore as finished, but this replica has not applied all of it. Any thread.
+    /// </summary>
     public bool IsBehind => _mayLag && LagsBehindMap();
 
     /// <summary>True if the state began with the records of a backup.</summary>
@@ -33,10 +39,10 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
 
     private IRestoreRules Rules => machine.Restore!;
 
-    // The pieces of a large record follow the state's key, each under its batch number u64.
+    // A record that spans several batches is stored in pieces, each under the restore key plus its batch number (u64).
     private static ReadOnlySpan<byte> FirstPiece => [0, (byte)'R', 0];
 
-    /// <summary>Reads the state from a new store, and opens the machine on what it may see of that store.</summary>
+    /// <summary>Reads the restore state from a newly opened store, and opens the state machine.</summary>
     public void Open()
     {
         Note(RestoreState.Read(Store));
@@ -44,7 +50,9 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
         Published();
     }
 
-    /// <summary>Opens the machine on what it may see of the store.</summary>
+    /// <summary>
+    /// Opens the state machine. During a restore it gets an empty store, unless it must keep serving.
+    /// </summary>
     public void OpenMachine() =>
         machine.Open(_state is { IsFilling: true } && !Rules.StaysOpen ? EmptyStore.Instance : Store);
 
@@ -133,7 +141,7 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
         return RestoreReply.Done;
     }
 
-    // Only the default keyspace needs this. The shards of any other one are deleted.
+    // Only the default keyspace needs this. For any other keyspace, canceling deletes the shards.
     private RestoreReply Cancel(ulong id)
     {
         if (_state is not { IsFilling: true } state || (id != 0 && id != state.Id) || !Rules.StaysOpen)

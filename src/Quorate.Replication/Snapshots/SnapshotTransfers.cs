@@ -212,7 +212,7 @@ internal sealed class SnapshotTransfers(
         long bytes = offer.Files.Sum(static file => file.Length);
         if (loop.Config.Placement?.Space?.Invoke() is not (var total, >= 0 and var free)) { return true; }
 
-        // A standby member leaves the reserve alone, because no quorum needs its replica.
+        // A standby member keeps a reserve of free space, because no quorum needs its replica.
         if (replica.Gate.IsOn && replica.Shard != ShardId.Cluster)
         {
             free = Math.Max(0, free - Math.Min(ReserveBytes, total / 10));

@@ -4,8 +4,9 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Gives a keyspace the shards that an operator wants. The leader of its first shard derives each step from the map
-/// and from that shard's state, so any leader can continue. See Splits.md.
+/// Splits a keyspace until it has the number of shards that an operator requested. An unsharded keyspace is first
+/// converted, which rewrites its rows by hash slot. The leader of the keyspace's first shard derives each step from the
+/// map and from that shard's state, so any leader can continue. See Splits.md.
 /// </summary>
 internal sealed class GrowthReconciler(NodeCore node)
 {
@@ -30,7 +31,8 @@ internal sealed class GrowthReconciler(NodeCore node)
         if (_growing.Length + _converting.Count > 0) { node.Control(Advance); }
     }
 
-    // The first shard keeps the replication factor of the unsharded keyspace for as long as it has all the data.
+    // True if the first shard of a sharded keyspace has yet to be placed on all members. It keeps the replication
+    // factor of the unsharded keyspace for as long as it has all the data.
     private bool LacksMembers(Keyspace keyspace) =>
         keyspace.DataRole.HasSlots && node.Map.Placements?.Find(keyspace.Shard) is { Copies: > 0 };
 
@@ -57,7 +59,7 @@ internal sealed class GrowthReconciler(NodeCore node)
         bool mayContinue = node.Placements() is not { } report || GrowthRules.Obstacle(report, keyspace) is null;
         if (keyspace.DataRole.IsWhole)
         {
-            // Reports of the size are too old for a small quota.
+            // Load reports are too stale for a small quota, so the size is measured here.
             mayContinue &= !GrowthRules.IsNearQuota(keyspace, first.MeasureSize());
             if (mayContinue && machine.ConvertedPercent < 100) { _converting.Add(first.Shard); }
             if (machine.ConvertedPercent != keyspace.ConvertedPercent) { return GrowthStep.Progress; }
@@ -67,8 +69,8 @@ internal sealed class GrowthReconciler(NodeCore node)
         return mayContinue && GrowthRules.IsSettled(table, keyspace) ? GrowthStep.Advance : null;
     }
 
-    // A new replica receives the leader's files, which must first lose the rows that the split has given away. Under
-    // heavy load that may never end, but most of those files are dropped at its start.
+    // A new replica receives the leader's files, so those should first be compacted to drop the rows that moved to the
+    // child. Under heavy load that may never finish, so the wait has a limit. Most of the space is freed at the start.
     private bool HasShrunk(Replica first)
     {
         if (first.Splits.IsOpen) { return false; }

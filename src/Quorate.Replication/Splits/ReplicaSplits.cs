@@ -6,22 +6,23 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Gives the last of a shard's slots to a new shard, the child, and keeps their rows until the child's members have
-/// them. Each decision is part of the shard's state, so any leader can continue a split. See Splits.md.
+/// Splits a shard: the upper part of its hash slots moves to a new shard, the child. The parent keeps those rows (the
+/// child's half) until the child's voters have them, and then deletes (trims) them. Each decision is part of the
+/// replicated state, so any leader can continue a split. See Splits.md.
 /// </summary>
 internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachine machine, ReplicaClock clock)
 {
-    private const int BusyPressure = 400; // Clients are slowed from 500 on.
+    private const int BusyPressure = 400; // On the scale of write pressure, where throttling begins at 500.
 
     // The last decision, or null. Invariant: it equals the record in the store. Another split replaces it only if that
-    // has a greater child, and never while this one is open.
+    // has a higher child id, and never before this one is trimmed or rejected.
     private ShardSplit? _last;
 
-    // Since when only transactions have delayed the split into that child. Invariant: it is no part of the state, so it
-    // affects only what a leader proposes.
+    // The tick since which only prepared transactions have delayed the split into that child. It is not replicated, so
+    // it may affect only what a leader proposes.
     private (ShardId Child, long Tick) _readySince;
 
-    // The tick before which this leader proposes no further step of a conversion.
+    // The tick before which this leader proposes no further step of the conversion to a sharded keyspace.
     private long _convertAt;
     private long? _indivisibleAt;
 
@@ -32,26 +33,28 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     public bool IsOpen => _last is { IsOpen: true };
 
     /// <summary>
-    /// True while the membership must not change, because no member of the child is known to have its rows yet. A
-    /// quorum could otherwise leave with them. A lost member can be replaced a moment later.
+    /// True while the parent's membership must not change, because no replica of the child is known to have its rows
+    /// yet. A quorum could otherwise leave with those rows. This lasts only until the child has a leader.
     /// </summary>
     public bool PinsMembers => _last is { IsOpen: true } split
         && loop.Keyspaces.Find(replica.Shard)?.SplitInto(split.Child) is { Stage: SplitStage.Begun };
 
-    /// <summary>True if a step has just found that the state cannot be split. It is no part of the state.</summary>
+    /// <summary>True if a recent step found that the state machine cannot be split. This is not replicated.</summary>
     public bool IsIndivisible => loop.Now - _indivisibleAt <= loop.Config.Raft.ElectionTicks;
 
     private StorageEngine Engine => replica.Engine;
 
-    // While a part is prepared, a Split only closes the gate to new parts. That is of no use if the gate is closed
-    // already, or if a part is stuck.
+    // While a transaction is prepared here, a Split command only blocks new prepares. Proposing it is useless if they
+    // are blocked already, or if a prepared transaction is stuck.
     private bool AwaitsTransactions =>
         machine.Transactions?.Counts is { Prepared: > 0 } counts && (counts.IsDraining || counts.Stale > 0);
 
     /// <summary>Reads the last decision from the store.</summary>
     public void Load() => _last = ShardSplit.Read(Engine);
 
-    /// <summary>True if the map's slots are the shard's own, and nothing shows that a split would fail.</summary>
+    /// <summary>
+    /// True if the slots from the map are still this shard's, and nothing shows that a split would fail.
+    /// </summary>
     public bool MayPropose(SlotRange slots)
     {
         if (slots.Last <= slots.First) { return false; }
@@ -65,7 +68,10 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     /// <summary>True if the replica has made the split, and still has the child's half.</summary>
     public bool HasSplitOff(ShardId child) => OpenSplitInto(child) is not null;
 
-    /// <summary>True if the state has yet to reach the split, or to trim the child's half. Any thread.</summary>
+    /// <summary>
+    /// True if this replica still has the child's rows: it has not applied the split yet, or has not trimmed them. Any
+    /// thread.
+    /// </summary>
     public bool HasRowsOf(ShardId child) => LastChild.Value < child.Value || HasSplitOff(child);
 
     /// <summary>True if the replica can supply the child's half, now or once it has reached the split.</summary>
@@ -79,7 +85,9 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     public ShardHalf? OpenHalf(ShardId child) =>
         HasHalfOf(child) ? new(_last!, Engine.OpenCheckpoint(), Engine.OpenReadView(), replica.AppliedLevel) : null;
 
-    /// <summary>Lets the node create the child's replica if the files have its half, or flushes that half.</summary>
+    /// <summary>
+    /// Tells the node to create the child's replica if its rows are flushed, or else requests that flush.
+    /// </summary>
     public void OfferHalf()
     {
         if (_last is not { IsOpen: true } split) { return; }
@@ -109,7 +117,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         if (!NeedsDecision(wanted)) { return null; }
         if (splitter.ConvertedPercent < 100)
         {
-            ConvertRows(); // A recovery has kept a log that ends in the conversion.
+            ConvertRows(); // A forced recovery has kept a log that ends in the middle of the conversion.
             return null;
         }
 
@@ -131,8 +139,8 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     }
 
     /// <summary>
-    /// Proposes the next step of a conversion, unless one is in flight. A store that is behind with its work gets only
-    /// one in each heartbeat, and one that is short of space gets none.
+    /// Proposes the next step of the conversion to a sharded keyspace, unless one is in flight. Under write pressure it
+    /// proposes at most one per heartbeat interval, and none while disk space is short.
     /// </summary>
     public void ConvertRows()
     {
@@ -179,7 +187,8 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         if (LastChild.Value > wanted.Child.Shard.Value) { return false; } // This node's map is out of date.
         if (wanted.Stage == SplitStage.Begun) { return true; }
 
-        // A recovery has kept a log that ends before the split. The map counts on the split, so it is made again.
+        // A forced recovery has kept a log that ends before the split. The map already assumes the split, so it is
+        // repeated.
         return replica.CanChangeMembers && !loop.View.GivenUp.Members.IsEmpty;
     }
 
@@ -249,7 +258,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         Engine.DeleteRange(HostRecords.SplitKey, HostRecords.SplitUpper);
         Engine.DeleteRange(splitter.RowsOf(split.Slot).Span, splitter.RowsOf(SlotRange.Count).Span);
         Store(split with { State = SplitState.Trimmed });
-        loop.Reclaim(split.Child); // The child's files, and so its snapshots, still have the parent's half.
+        loop.Reclaim(split.Child); // Compact the child, whose files and snapshots still contain the parent's rows.
     }
 
     private void Store(ShardSplit split)

@@ -4,21 +4,21 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The initial state of a replica of a split's new shard: hard links to the parent's files, and a few records. The
-/// parent no longer writes to the slots that it gave away. This object is created on the loop, and a job writes the
-/// files. See Splits.md.
+/// The initial state of a replica of the new shard (the child) of a split: hard links to the parent's files, and a few
+/// records. The parent no longer writes to the slots that moved. This object is created on the event loop, and a
+/// background job writes the files. See Splits.md.
 /// </summary>
 /// <param name="split">The parent's decision.</param>
 /// <param name="files">The parent's files, as of the split's entry or a later one.</param>
-/// <param name="view">A view of the parent, for the rows outside the slots.</param>
+/// <param name="view">A view of the parent, from which the records that belong to no slot are copied.</param>
 /// <param name="level">The highest feature level that the parent has applied.</param>
 internal sealed class ShardHalf(ShardSplit split, EngineCheckpoint files, IReadView view, int level) : IDisposable
 {
     private static byte[] KeptEpochKey => [.. HostRecords.SplitKey, .. HistoryEpoch.Key];
 
     /// <summary>
-    /// Keeps the epoch for the new shard before a recovery begins another, so that its replicas start alike whenever
-    /// they are made. An empty record stands for the first epoch.
+    /// Saves the parent's <see cref="HistoryEpoch"/> before a recovery begins a new one, so that all replicas of the
+    /// child start with the same epoch whenever they are created. An empty record stands for the first epoch.
     /// </summary>
     public static void KeepEpoch(IStoreWriter store)
     {
@@ -28,8 +28,8 @@ internal sealed class ShardHalf(ShardSplit split, EngineCheckpoint files, IReadV
     }
 
     /// <summary>
-    /// Durably creates an engine at the position of the split's entry, even if the parent is further. The engine is
-    /// used only once the shard has a descriptor.
+    /// Durably creates an engine at the position of the split's entry, even if the parent has applied later entries.
+    /// The engine is used only once the shard has a descriptor.
     /// </summary>
     /// <param name="disk">The data directory.</param>
     /// <param name="config">The node's configuration.</param>

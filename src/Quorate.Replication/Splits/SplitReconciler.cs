@@ -6,9 +6,9 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Drives the splits in the <see cref="ShardMap"/> to completion. The leader of the parent or of the new shard derives
-/// the next step from the map. All choices were fixed when the split began, and a shard applies each step once, so a
-/// stale map is harmless.
+/// Drives the splits in the <see cref="ShardMap"/> to completion. The leader of the parent or of the child (the new
+/// shard) derives the next step from the map. All choices were fixed when the split began, and a shard applies each
+/// step once, so a stale map is harmless.
 /// </summary>
 internal sealed class SplitReconciler(NodeCore node)
 {
@@ -31,21 +31,22 @@ internal sealed class SplitReconciler(NodeCore node)
         else { node.Control(Advance); }
     }
 
-    // After a takeover, the map may have finished a split that the old shard has yet to make. Only a cluster with
-    // standby members keeps the voters of a finished split.
+    // After a takeover by the standby region, the map may show a split as finished that the parent has yet to apply.
+    // The map keeps the voters of a finished split only in a cluster with standby members.
     private bool IsUnfinished(GroupSplit split) => split.Stage != SplitStage.Done
         || (!split.Voters.IsEmpty && !node.GivenUpMembers.IsEmpty
             && node.Peek(split.Parent)?.Splits.HasRowsOf(split.Child.Shard) == true);
 
-    // The old shard repeats its splits in their order, and keeps a half that the new shard lacks.
+    // After a forced recovery, the parent repeats lost splits in their original order. It does not delete the moved
+    // rows while the child lacks them.
     private bool MayContinue(Replica parent, GroupSplit split) =>
         !_splits.Any(earlier => earlier.Parent == split.Parent && earlier.Child.Shard.Value < split.Child.Shard.Value
             && parent.Splits.HasRowsOf(earlier.Child.Shard))
         && (split.Stage < SplitStage.Held || split.Voters.IsEmpty || node.GivenUpMembers.IsEmpty
             || !parent.Splits.HasSplitOff(split.Child.Shard) || HasData(split.Child.Shard));
 
-    // A recovered map may be behind the old shard. It ignores Done then, and that report would always displace the new
-    // shard's, because the member sends one at a time.
+    // After a forced recovery, the map may be behind the parent, and then ignores a report of Done. A member sends one
+    // report at a time, so repeating that one would starve the child's reports.
     private bool IsEarly(GroupSplit split, SplitStage reached) =>
         reached == SplitStage.Done && split.Stage < SplitStage.Held && !node.GivenUpMembers.IsEmpty
         && node.Find(split.Child.Shard)?.Role == Role.Leader;

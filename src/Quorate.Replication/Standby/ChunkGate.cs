@@ -3,19 +3,21 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>A committed entry that names chunks.</summary>
+/// <summary>A committed entry that refers to chunks, the files that hold object data outside the log.</summary>
 /// <param name="Index">The entry.</param>
 /// <param name="Chunks">What <see cref="IChunkIndexMachine.WriteChunks"/> wrote for its commands.</param>
 public sealed record HeldEntry(LogIndex Index, ReadOnlyMemory<byte> Chunks);
 
 /// <summary>A snapshot of the entries that a <see cref="ChunkGate"/> holds back.</summary>
-/// <param name="Entries">The entries that wait for chunks, in their order.</param>
+/// <param name="Entries">The entries that wait for chunks, in log order.</param>
 /// <param name="Newest">The last committed entry that the replica has.</param>
 public sealed record HeldLog(ImmutableList<HeldEntry> Entries, LogIndex Newest);
 
 /// <summary>
-/// Holds the entries and snapshots of a standby member's index back until the kind's door has found their chunks in the
-/// standby region. Each property has one writer, the loop or the door, and the other one polls it. See Standby.md.
+/// On a standby member, delays the entries and snapshots of an object index until the chunks (data files) that they
+/// refer to have been copied to the standby region. The protocol's front end (the door) checks for the chunks and
+/// releases the entries. Each property has one writer, the event loop or the door, and the other one polls it. See
+/// Standby.md.
 /// </summary>
 public sealed class ChunkGate
 {
@@ -38,7 +40,9 @@ public sealed class ChunkGate
     /// <summary>The index up to which the door has released snapshots.</summary>
     public LogIndex ReleasedSnapshot { get; set; }
 
-    /// <summary>The index up to which the door has released entries whose chunks are gone.</summary>
+    /// <summary>
+    /// The index up to which the door has released entries even though their chunks were deleted before they arrived.
+    /// </summary>
     public LogIndex IncompleteUntil { get; set; }
 
     /// <summary>True if an entry or a snapshot waits for the door.</summary>
@@ -64,7 +68,7 @@ public sealed class ChunkGate
         Held = new(chunks.Written.IsEmpty ? entries : entries.Add(new(entry.Index, chunks.ToArray())), entry.Index);
     }
 
-    /// <summary>Forgets what the door has released, and what the replica has applied without it.</summary>
+    /// <summary>Drops the held entries that the door has released, or that the replica has already applied.</summary>
     internal void Advance(LogIndex applied)
     {
         LogIndex passed = LogIndex.Max(applied, Released);

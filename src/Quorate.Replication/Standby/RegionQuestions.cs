@@ -2,12 +2,14 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Asks whether the replicas of a shard have applied a given step or entry.</summary>
+/// <summary>Asks whether the replicas of a shard have applied a given transaction step or log index.</summary>
 internal readonly record struct FactQuestion(ShardId Shard, ShardFact Fact)
 {
     private static readonly LogIndex Unreachable = new(ulong.MaxValue);
 
-    /// <summary>True if a replica confirms it only by serving a later read.</summary>
+    /// <summary>
+    /// True if a replica can confirm it only by completing a ReadIndex round that began after the question arrived.
+    /// </summary>
     public bool NeedsRead => Fact.Applied == Unreachable;
 
     /// <summary>Asks whether the replicas have caught up. The session and the time make the question unique.</summary>
@@ -15,7 +17,7 @@ internal readonly record struct FactQuestion(ShardId Shard, ShardFact Fact)
         new(shard, new(Unreachable, Driver: session, Sequence: unchecked((ulong)time)));
 }
 
-/// <summary>What an item about a <see cref="FactQuestion"/> says. The numbers are sent.</summary>
+/// <summary>The type of a message about a <see cref="FactQuestion"/>. The numbers are sent between members.</summary>
 internal enum QuestionStep : byte
 {
     Asked = 0,
@@ -24,8 +26,9 @@ internal enum QuestionStep : byte
 }
 
 /// <summary>
-/// Asks other standby members about the shards that this one does not hold, and answers their questions. Both sides
-/// forget a question that is not repeated. It runs on the system loop. See Standby.md.
+/// A standby member applies a transaction step only after the steps that it depends on in other shards. This class asks
+/// other standby members about the shards that this one does not hold, and answers their questions. Both sides drop a
+/// question that is not repeated. It runs on the system loop. See Standby.md.
 /// </summary>
 internal sealed class RegionQuestions(NodeCore node)
 {
@@ -38,7 +41,9 @@ internal sealed class RegionQuestions(NodeCore node)
     private long Timeout => (long)node.Config.Raft.ElectionTicks * node.Config.TickMilliseconds;
 
     /// <summary>Sends or repeats a question.</summary>
-    /// <param name="asker">The shard whose gate waits; default if <see cref="StandbyWatch"/> does.</param>
+    /// <param name="asker">
+    /// The shard whose <see cref="StandbyGate"/> needs the answer; default if <see cref="StandbyWatch"/> does.
+    /// </param>
     /// <param name="question">The question.</param>
     public void Ask(ShardId asker, FactQuestion question)
     {
@@ -46,7 +51,8 @@ internal sealed class RegionQuestions(NodeCore node)
         sent.Askers.Add(asker);
         sent.RepeatedAt = node.Milliseconds;
 
-        // A map that waits may be too old to know the holders.
+        // If the cluster group itself waits, this member's map may be too old to list the shard's replicas, so all
+        // standby members are asked.
         StandbyLayout layout = node.Standby.Layout;
         IReadOnlyList<NodeId> members = node.View.IsSealing ? Survivors
             : asker == ShardId.Cluster ? layout.Members
@@ -54,10 +60,10 @@ internal sealed class RegionQuestions(NodeCore node)
         foreach (NodeId member in members) { Send(member, QuestionStep.Asked, question, LogIndex.Zero); }
     }
 
-    /// <summary>The last entry as of which a replica did not show the fact.</summary>
+    /// <summary>The highest applied index at which a replica answered that it had not applied the step yet.</summary>
     public LogIndex DeniedAt(FactQuestion question) => _sent.GetValueOrDefault(question)?.DeniedAt ?? LogIndex.Zero;
 
-    /// <summary>Takes a question or an answer.</summary>
+    /// <summary>Handles a question or an answer.</summary>
     public void Receive(NodeId from, QuestionStep step, FactQuestion question, LogIndex applied)
     {
         if (step == QuestionStep.Asked)
@@ -89,7 +95,9 @@ internal sealed class RegionQuestions(NodeCore node)
         }
     }
 
-    /// <summary>Forgets old questions, and lets the replicas catch up for which others have waited long.</summary>
+    /// <summary>
+    /// Drops expired questions, and starts a ReadIndex round for each shard with a question that has waited too long.
+    /// </summary>
     public void Tick()
     {
         long expired = node.Milliseconds - (3 * Timeout);
@@ -111,7 +119,8 @@ internal sealed class RegionQuestions(NodeCore node)
 
     private void Count(NodeId witness, FactQuestion question, Sent sent)
     {
-        // In a takeover only survivors answer, and the shard continues from the best of them.
+        // In a takeover one confirmation suffices: only survivors answer, and the shard continues from their most
+        // up-to-date replica.
         int needed = node.View.IsSealing ? 1 : node.Standby.Layout.WitnessesOf(question.Shard);
         sent.Witnesses.Add(witness);
         if (sent.Witnesses.Count < needed) { return; }
@@ -157,7 +166,10 @@ internal sealed class RegionQuestions(NodeCore node)
 
     private sealed class Received(long readAfter)
     {
-        /// <summary>A replica that serves a read from after this time has all that the asker can wait for.</summary>
+        /// <summary>
+        /// A replica that completes a ReadIndex round begun after this time has applied everything that the asker can
+        /// be waiting for.
+        /// </summary>
         public long ReadAfter => readAfter;
 
         public LogIndex CheckedAt { get; set; }

@@ -4,10 +4,15 @@ using Quorate.Raft;
 
 namespace Quorate.Replication;
 
-/// <summary>The one change of the cluster group that carries out a planned switch. See Standby.md.</summary>
+/// <summary>
+/// Proposes the joint membership change of a planned switchover, in which the standby members become the voters of the
+/// cluster group and its voters become learners. See Standby.md.
+/// </summary>
 internal static class RegionSwitch
 {
-    /// <summary>Proposes the change if a switch is wanted, and all standby members have caught up.</summary>
+    /// <summary>
+    /// Proposes the change if a switchover was requested, and all members to be promoted have caught up.
+    /// </summary>
     /// <param name="keeper">The leader of the cluster group.</param>
     /// <param name="table">The map.</param>
     public static bool TryPropose(Replica keeper, PlacementTable table)

@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The questions of one <see cref="StandbyGate"/> to other members. As an <see cref="IOtherShards"/>, it only collects
-/// the questions of entries, so that many entries share one round trip.
+/// Tracks what one <see cref="StandbyGate"/> has asked other standby members: whether their replicas have applied the
+/// transaction steps that its entries depend on. As an <see cref="IOtherShards"/>, it answers true and only collects
+/// the questions, so that many entries share one round trip.
 /// </summary>
 internal sealed class RemoteFacts(ShardLoop loop, Replica replica) : IOtherShards
 {
@@ -14,7 +15,7 @@ internal sealed class RemoteFacts(ShardLoop loop, Replica replica) : IOtherShard
     /// <summary>The entry whose questions are being collected.</summary>
     public LogIndex Entry { get; set; }
 
-    /// <summary>True if other members are asked about the shard.</summary>
+    /// <summary>True if questions about the shard go to other members, instead of to a local replica.</summary>
     public bool Covers(ShardId shard) => loop.Map.Placements is { SpreadsStandby: true } && shard != replica.Shard
         && (loop.View.IsSealing || loop.Peek(shard) is not { Gate.HasData: true });
 
@@ -44,7 +45,7 @@ internal sealed class RemoteFacts(ShardLoop loop, Replica replica) : IOtherShard
         _unsent.Clear();
     }
 
-    /// <summary>Forgets the questions of applied entries, and repeats the open ones.</summary>
+    /// <summary>Drops the questions of applied entries, and resends the unanswered ones.</summary>
     public void Repeat()
     {
         foreach ((FactQuestion question, (LogIndex neededBy, bool isConfirmed)) in _known)

@@ -3,34 +3,45 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>The state of a standby member's replicas as a whole. The numbers are stored and sent.</summary>
+/// <summary>
+/// The state of a standby member, which holds non-voting replicas for disaster recovery. The numbers are stored and
+/// sent between members.
+/// </summary>
 internal enum StandbyState : byte
 {
-    /// <summary>It is no standby member.</summary>
+    /// <summary>The member is not a standby member.</summary>
     None = 0,
 
-    /// <summary>A replica may have applied a step of a transaction whose earlier steps another one lacks.</summary>
+    /// <summary>
+    /// A replica may have applied a transaction step before another shard has applied the steps that it depends on.
+    /// </summary>
     CatchingUp = 1,
 
-    /// <summary>Each applied step of a transaction has its earlier steps applied too.</summary>
+    /// <summary>For each applied transaction step, the steps that it depends on are applied too.</summary>
     Consistent = 2,
 
-    /// <summary>A takeover has dropped the entries that were not applied. Later ones are of the new history.</summary>
+    /// <summary>
+    /// A takeover has dropped the unapplied entries. All later entries were written after the takeover.
+    /// </summary>
     Sealed = 3,
 }
 
 /// <summary>The file "standby", which only a standby member has. It is read before the map is replayed.</summary>
 /// <param name="State">The state.</param>
 /// <param name="Generations">
-/// Identifies the replicas' files. <see cref="StandbyState.Consistent"/> holds only while they are the same, so no
-/// snapshot has to wait for this file.
+/// A hash of the replicas' engine generations, which changes when one installs a snapshot.
+/// <see cref="StandbyState.Consistent"/> holds only while the hash matches, so a snapshot can be installed without
+/// first rewriting this file.
 /// </param>
 internal readonly record struct StandbyFile(StandbyState State, ulong Generations = 0)
 {
     private const string FileName = "standby";
     private const string Format = "quorate-standby 1";
 
-    /// <summary>In a region that spreads its shards, identifies the files of each replica that was verified.</summary>
+    /// <summary>
+    /// The generation hashes of the replicas that are known to be consistent with the other shards, separated by
+    /// spaces. It is used only if the region distributes shards among its members.
+    /// </summary>
     public string Verified { get => field ?? ""; init => field = value.Length == 0 ? null : value; }
 
     /// <summary>Reads the file. If it is damaged, the member verifies its replicas again.</summary>
@@ -52,8 +63,8 @@ internal readonly record struct StandbyFile(StandbyState State, ulong Generation
         }
     }
 
-    /// <summary>Replaces or deletes the file. That is durable when this returns.</summary>
-    /// <exception cref="DiskException">The disk refused.</exception>
+    /// <summary>Replaces or deletes the file. The change is durable when this returns.</summary>
+    /// <exception cref="DiskException">A disk operation failed.</exception>
     public void Write(IFileSystem files)
     {
         if (State != StandbyState.None)

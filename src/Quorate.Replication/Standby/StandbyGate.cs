@@ -4,8 +4,9 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// On a standby member, holds a committed entry back until the region's other shards have applied what the entry
-/// depends on. On any other member it admits everything. See Standby.md.
+/// Makes a standby member (a non-voting member for disaster recovery) apply entries in dependency order across shards,
+/// so that a takeover keeps transactions atomic. A committed entry waits until the standby region has applied the
+/// entries of other shards that it depends on. On any other member, every entry passes. See Standby.md.
 /// </summary>
 /// <param name="loop">The replica's loop.</param>
 /// <param name="replica">The replica.</param>
@@ -14,7 +15,7 @@ namespace Quorate.Replication;
 internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft, Queue<LogEntry> committed)
     : IOtherShards
 {
-    // The number of election timeouts for which the map waits for the new shard of a split.
+    // The number of election timeouts for which an entry of the placement map waits for the data of a split's child.
     private const int SplitTimeouts = 10;
 
     // The number of entries that share a round trip to the other members.
@@ -22,34 +23,44 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
 
     private readonly RemoteFacts _remote = new(loop, replica);
 
-    // The last entry that passed the gate, and the last that skipped it.
+    // The last entry that the gate checked and admitted, and the last earlier one that was applied without that check.
     private (LogIndex Last, LogIndex Skipped) _gated;
     private LogIndex _newest; // The last entry that was enqueued.
     private LogIndex _saved = raft.Commit; // The commit index on the disk.
-    private LogIndex _admitted; // Entries up to here pass.
+    private LogIndex _admitted; // Entries up to this index pass without a further check.
     private (LogIndex Through, long Since) _wait; // These entries were committed before that time.
     private long _queuedBytes; // Counted from the moment at which the queue was last empty.
     private long _admittedBytes;
-    private (LogIndex Through, long Since) _offered; // Snapshots up to this entry existed before that time.
+    private (LogIndex Through, long Since) _offered; // Snapshots up to this index were offered by that time.
     private bool _isSaving;
 
     /// <summary>True if the gate holds entries back.</summary>
     public bool IsOn => loop.View.Standby is StandbyState.CatchingUp or StandbyState.Consistent && !replica.IsVoter;
 
-    /// <summary>True if the replica has a state that others can rely on. Any thread.</summary>
+    /// <summary>
+    /// True if the replica has an applied state, so that it can answer other shards' dependency checks. Any thread.
+    /// </summary>
     public bool HasData => replica is { IsBlank: false, IsTombstoned: false, KnowsNoMembers: false };
 
-    /// <summary>The last applied entry that has not passed this gate, such as that of a snapshot.</summary>
+    /// <summary>
+    /// The last entry that was applied without the dependency check, for example as part of a snapshot.
+    /// </summary>
     public LogIndex Ungated => replica.Applied > _gated.Last ? replica.Applied : _gated.Skipped;
 
-    /// <summary>True if a restart may not apply again what the replica applied before its gate was on.</summary>
+    /// <summary>
+    /// True if the replica applied entries before the gate was on, and their commit index is not on disk yet. A restart
+    /// might not replay them.
+    /// </summary>
     public bool HasUnsavedCommit =>
         IsOn && !replica.IsHalted && replica.Applied > LogIndex.Max(_saved, replica.Engine.Flushed.Index);
 
     /// <summary>What the next entry needs from other members, as of the last attempt to apply it.</summary>
     public FactQuestion? Awaited { get => committed.Count > 0 && IsOn ? field : null; private set; }
 
-    /// <summary>Holds back what names chunks; null unless the shard is the index of volumes. Any thread.</summary>
+    /// <summary>
+    /// Delays entries until the chunks (object data files) that they refer to have arrived; null unless the shard is an
+    /// object index. Any thread.
+    /// </summary>
     public ChunkGate? Chunks { get; private set; } = ChunkGateOf(replica);
 
     /// <summary>True if <see cref="Chunks"/> is in use. Any thread.</summary>
@@ -61,7 +72,9 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// <summary>True if the replica must accept no more entries. The leader repeats them or sends a snapshot.</summary>
     public bool IsFull => LacksSpace || (IsOverdue && _queuedBytes - _admittedBytes > loop.Config.LogRetainBytes);
 
-    /// <summary>True if the disk is down to its reserve. The map continues, because it may delete a keyspace.</summary>
+    /// <summary>
+    /// True if the disk is nearly full. The cluster group is exempt, because its entries may delete a keyspace.
+    /// </summary>
     public bool LacksSpace => loop.View.DiskNearlyFull && IsOn && replica.Shard != ShardId.Cluster;
 
     /// <summary>True if the replica needs a snapshot, and <see cref="AdmitsSnapshot"/> has delayed it.</summary>
@@ -71,22 +84,29 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     public bool IsOverdue => IsOn && committed.TryPeek(out LogEntry next) && next.Index <= _wait.Through
         && loop.Milliseconds - _wait.Since > Timeout;
 
-    /// <summary>True if the replica has applied all that it can apply without news from a leader.</summary>
+    /// <summary>
+    /// True if the replica can apply nothing more until it receives new entries, or a dependency is met.
+    /// </summary>
     public bool IsAtRest => !replica.IsUnfinished && !raft.HasReady && replica.ReceivingJobs == 0
         && (!committed.TryPeek(out LogEntry next) || next.Index > Chunks?.Limit
             || (IsOn && next.Index <= _saved && !IsInTurn(next)));
 
     private long Timeout => (long)loop.Config.Raft.ElectionTicks * loop.Config.TickMilliseconds;
 
-    // With its first volume, an index comes to members that a takeover already relies on.
+    // True if this consistent member is to hold an index shard that only some standby members hold. Even an empty
+    // replica must then wait for chunks, because a takeover may already rely on this member.
     private bool JoinsSpreadIndex => loop.View.Standby == StandbyState.Consistent
         && loop.Map.Placements is { SpreadsStandby: true } map && map.Find(replica.Shard) is { Copies: > 0 } placed
         && placed.Copies < map.StandbyMembers.Count();
 
-    // The commit index on the disk never passes an entry that waits for chunks, so it records what was released.
+    // The highest commit index that may be persisted. It stays below any entry that waits for chunks, so a restart
+    // replays only released entries.
     private LogIndex Savable => Chunks?.Limit ?? _newest;
 
-    /// <summary>Returns the state to store. A restart applies all entries up to its commit index.</summary>
+    /// <summary>
+    /// Returns the hard state to persist. A restart applies all entries up to its commit index, so that index is
+    /// capped.
+    /// </summary>
     public HardState ToSave(HardState state)
     {
         if (!AwaitsChunks) { return state; }
@@ -123,9 +143,10 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     }
 
     /// <summary>
-    /// True if a snapshot may replace the replica's files. It may lack slots that splits have moved, so the new shards
-    /// need their data first. A map that was read after the offer shows those splits. A new shard also waits until the
-    /// map gives it its slots, because until then a takeover leaves them to the old shard.
+    /// True if a snapshot may replace the replica's files. The snapshot may lack slots that splits have moved to child
+    /// shards, so those children must have their data first. A linearizable read of the map after the offer reveals all
+    /// such splits. An empty child also waits until the map gives it its slots, because until then a takeover leaves
+    /// them to the parent.
     /// </summary>
     public bool AdmitsSnapshot(LogIndex index)
     {
@@ -138,8 +159,8 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
 
         GroupSplit? origin = loop.Keyspaces.Find(replica.Shard)?.SplitInto(replica.Shard);
 
-        // An empty new shard counts too, because its parent may hold the only rows of its own new shards.
-        // So does an unsharded keyspace, which may have been converted since this member's map.
+        // An empty child shard waits too, because its parent may hold the only rows of shards that were split from the
+        // child. So does an unsharded keyspace, which may have been sharded since this member's version of the map.
         bool hasSlots = IsOn && (!replica.KnowsNoMembers || origin is not null) && replica.Machine is ISplitMachine
             && loop.Keyspaces.Find(replica.Shard) is { IsSpread: true } or { HasOneShard: true };
         if (hasSlots && index > _offered.Through) { _offered = (index, loop.Milliseconds); }
@@ -149,10 +170,12 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         return !DelaysSnapshot;
     }
 
-    /// <summary>The replica begins with a half whose entries have passed the old shard's gate.</summary>
+    /// <summary>
+    /// Marks the initial state of a split's child as checked, because its entries passed the parent's gate.
+    /// </summary>
     public void BeginWithHalf() => _gated = (replica.Applied, LogIndex.Zero);
 
-    /// <summary>Enough other members have confirmed a fact.</summary>
+    /// <summary>Records that enough other members have applied the step in question.</summary>
     public void Confirm(FactQuestion question)
     {
         _remote.Confirm(question);
@@ -168,7 +191,8 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     }
 
     /// <summary>
-    /// Retries the next entry. A forced change ends the wait, because the awaited entries may be lost.
+    /// Retries the next entry. A later forced membership change (a recovery) ends the wait, because the awaited entries
+    /// may be lost.
     /// </summary>
     public void Tick()
     {
@@ -191,8 +215,10 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         Reopen();
     }
 
-    /// <summary>Drops the entries that are not applied. It needs <see cref="IsAtRest"/>.</summary>
-    /// <param name="durable">Runs on the replica's loop once the disk has dropped them too.</param>
+    /// <summary>
+    /// Drops the unapplied entries from the log, for a takeover. <see cref="IsAtRest"/> must be true.
+    /// </summary>
+    /// <param name="durable">Runs on the replica's loop once the truncation is durable.</param>
     public void Rewind(Action durable)
     {
         Invariant.Holds(!replica.IsUnfinished, $"the entry after {replica.Applied} is half applied");
@@ -233,13 +259,15 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
 
         if (loop.Peek(shard) is not { IsBlank: false } other) { return false; }
 
-        // If the other replica has caught up since the wait began, a recovery has lost the step, or an operator has
-        // overruled it.
+        // Stop waiting if the other replica has caught up with its leader since the wait began. The step will then
+        // never come: a recovery has lost it, or an operator has overridden it.
         bool isWaiting = committed.Peek().Index <= _wait.Through;
         return (isWaiting && other.LastServedRound?.AskedAt > _wait.Since + Timeout) || other.Gate.Has(fact, out _);
     }
 
-    /// <summary>True if this replica's published state, which is that of an entry, shows a fact. Any thread.</summary>
+    /// <summary>
+    /// True if this replica's published state includes the given index and transaction step. Any thread.
+    /// </summary>
     public bool Has(ShardFact fact, out LogIndex applied)
     {
         applied = LogIndex.Zero;
@@ -259,7 +287,8 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     private static ChunkGate? ChunkGateOf(Replica owner) =>
         owner.Machine is IChunkIndexMachine index ? new(index) : null;
 
-    // A restart must apply at least as much again, because other shards may have relied on it.
+    // An entry is applied only once its commit index is on disk. A restart must replay at least as far, because other
+    // shards may have relied on the entry.
     private bool IsSaved(in LogEntry entry)
     {
         if (!_isSaving && Savable > _saved) { Save(Savable); }
@@ -322,12 +351,14 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         return true;
     }
 
-    // The order is: the map begins the split, the old shard makes it, the member creates the new replica, the rest.
+    // A split must be applied in this order: the map begins it, the parent splits, this member creates the child's
+    // replica, and then the later stages follow.
     private bool IsSplitInTurn(ReadOnlySpan<byte> command, LogIndex index)
     {
         if (HostCommand.ReadSplitReport(command) is { Stage: not SplitStage.Refused } reported)
         {
-            // The published map must include the beginning of the split. The end of this slice publishes it.
+            // The check below needs the published map to include all earlier entries. They are published when this
+            // batch ends.
             if (index > replica.Applied.Next) { return false; }
             if (loop.Keyspaces.Find(reported.Child)?.SplitInto(reported.Child) is not { } split || !Lacks(reported.Child))
             {
@@ -338,7 +369,8 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
             Replica? awaited = loop.Peek(reported.Child) ?? loop.Peek(split.Parent);
             if (awaited?.Gate.DelaysSnapshot == true) { return true; }
 
-            // A later entry of the map may delete this keyspace, or another one to make space for the new shard.
+            // Stop waiting after a timeout, because a later entry of the map may delete this keyspace, or delete
+            // another one to make space for the child.
             return index <= _wait.Through
                 && loop.Milliseconds - _wait.Since > SplitTimeouts * Timeout && replica.Peers.HearsLeader;
         }
@@ -366,7 +398,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
             .All(split => holder.Splits.HasRowsOf(split.Child.Shard) || HasSlotsOf(split.Child.Shard));
     }
 
-    // The loop's view may be older than the map that has served a read.
+    // Uses the latest map, because the loop's view may be older than the map that has served the linearizable read.
     private IEnumerable<GroupSplit> SplitsOf(ShardId parent) =>
         loop.LatestKeyspaces.Find(parent)?.Splits.Where(split => split.Parent == parent) ?? [];
 }

@@ -3,7 +3,7 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>The progress of a standby replica. The numbers are sent between members.</summary>
+/// <summary>The progress of a replica in the standby region. The numbers are sent between members.</summary>
 internal enum CopyStage : byte
 {
     /// <summary>It has had no data for some time, so nothing relies on it.</summary>
@@ -12,10 +12,10 @@ internal enum CopyStage : byte
     /// <summary>It lacks its first snapshot, or its files.</summary>
     Copying = 1,
 
-    /// <summary>It has data, but lags or is not verified.</summary>
+    /// <summary>It has data, but lags or is not yet known to be consistent with the other shards.</summary>
     Filled = 2,
 
-    /// <summary>It can take the place of another replica.</summary>
+    /// <summary>It has caught up, and can replace another replica.</summary>
     Current = 3,
 }
 
@@ -23,8 +23,9 @@ internal enum CopyStage : byte
 internal readonly record struct StandbyCopy(LogIndex WantedAt, CopyStage Stage);
 
 /// <summary>
-/// Places the replicas of the standby region by the rules of <see cref="PlacementPlan"/>, as if the standby members
-/// were the cluster. A move adds a replica, and a later step drops the surplus. See Standby.md.
+/// Places the replicas of the standby region (the non-voting members for disaster recovery). It runs
+/// <see cref="PlacementPlan"/> as if the standby members were the whole cluster. A move takes two steps: one adds a
+/// replica, and a later one drops the surplus replica. See Standby.md.
 /// </summary>
 internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts> nodes, KeyspaceList keyspaces)
 {
@@ -46,7 +47,8 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
         PlacementTable region = shards.Aggregate(PlacementTable.Empty, static (all, one) => all.With(one));
         var draft = new PlanDraft(region, members, limits);
 
-        // The planner would not drop the replica for whose sake another one was added.
+        // Surplus replicas on lost or full members are dropped here, because the general planner might choose another
+        // one.
         IEnumerable<PlacementStep> drops =
             from shard in shards.Where(shard => HasSurplus(shard) && MayChange(shard.Shard))
             from holder in PlanDraft.HoldersOf(shard)
@@ -74,8 +76,9 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
         return [.. steps.DistinctBy(static step => step.Shard).Take(limits.MaxSteps)];
     }
 
-    // The planner tolerates a gap of two replicas, which would leave all of a few shards on the first members. The
-    // receiver stays below the giver, so the drop of the surplus does not undo the step.
+    // Moves a replica off a member that holds every shard. The general planner tolerates an imbalance of two replicas,
+    // so with few shards all would stay on the first members. The target remains less loaded than the source, so
+    // dropping the surplus replica does not undo the move.
     private static IEnumerable<PlacementStep> Unburden(PlanDraft draft) =>
         from giver in draft.Nodes.Select(static member => member.Node)
         where draft.Shards.All(shard => shard.On(giver) is not null)
@@ -90,7 +93,8 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
 
     private static bool HasSurplus(ShardPlacements shard) => shard.Wanted.Length > shard.Copies;
 
-    // A member counts with the full size of its replicas, even while it still copies them.
+    // Presents a standby member to the planner as a full member. Its replicas count with their final size, even while
+    // they are being copied.
     private static NodeFacts AsFull(NodeFacts member, ShardPlacements[] shards, Dictionary<ShardId, HeldShard> sizes)
     {
         member = member with { IsVoter = true, Traits = member.Traits with { Standby = StandbyRole.None } };
@@ -98,7 +102,7 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
         ShardPlacements[] own =
             [.. shards.Where(one => one.On(member.Node) is not null && sizes.ContainsKey(one.Shard))];
 
-        // The planner itself adds those that it sees under way.
+        // The planner itself accounts for replicas that are not yet members of their group.
         long coming = own.Where(one => member.Copies.GetValueOrDefault(one.Shard).Stage < CopyStage.Filled
                 && (one.Members.IsEmpty || one.Members.Any(replica => replica.Node == member.Node)))
             .Select(one => sizes[one.Shard]).Where(static held => held.Volume is null).Sum(static held => held.Bytes);
@@ -108,7 +112,8 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
         };
     }
 
-    // The planner leaves a shard alone whose members differ from the wanted ones.
+    // Presents a shard to the planner with only its standby replicas. To keep the planner from changing a shard, its
+    // reported members are made to differ from the desired ones.
     private ShardPlacements InRegion(ShardPlacements shard)
     {
         ImmutableArray<Placement> wanted =
@@ -130,7 +135,8 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
     private bool MayChange(ShardId id) => table.Find(id) is { } shard && shard.Wanted.SequenceEqual(shard.Members)
         && !(keyspaces.Find(id)?.Splitting is { } split && (split.Parent == id || split.Child.Shard == id));
 
-    // While some replicas are stuck, their successors may be unable to become current.
+    // A replica on a lost or full member may be dropped once the others have data, because it may keep them from
+    // catching up.
     private bool MayDrop(ShardPlacements shard, NodeId holder)
     {
         NodeId[] others = [.. PlanDraft.HoldersOf(shard).Where(other => other != holder)];
@@ -141,7 +147,7 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
 
     private bool IsStuck(NodeId member) => _members[member] is { IsLost: true } or { RefusesWrites: true };
 
-    // Only a report about the present replicas can justify a drop.
+    // Only a report about the current version of the shard's placement can justify a drop.
     private CopyStage StageOf(ShardPlacements shard, NodeId member) =>
         _members.GetValueOrDefault(member) is { IsHeard: true } facts
         && facts.Copies.TryGetValue(shard.Shard, out StandbyCopy copy) && copy.WantedAt == shard.WantedAt

@@ -4,26 +4,27 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// A standby member's duties. It enrolls the member, measures its lag, finds out when its replicas are consistent, and
-/// seals them for a takeover. See Standby.md.
+/// Manages a standby member, which holds non-voting replicas for disaster recovery. It registers the role in the map,
+/// measures the replication lag, and verifies that the replicas are consistent across shards. For a takeover it seals
+/// them, which drops their unapplied entries. See Standby.md.
 /// </summary>
 internal sealed class StandbyWatch(NodeCore node)
 {
-    // An idle replica is probed so rarely that its shard can fall asleep, which takes one election timeout. The
-    // interval shows as lag, so it spans fewer timeouts if those are long.
+    // An idle replica runs a ReadIndex round rarely enough that its shard can fall asleep, which takes one election
+    // timeout. The interval appears as lag, so it spans fewer timeouts if those are long.
     private const int MinIdleTimeouts = 2;
     private const int MaxIdleTimeouts = 5;
     private const long IdleMilliseconds = 5000;
 
-    // The time of a replica that has not caught up since the member started.
+    // The catch-up time of a replica that has not caught up since the member started.
     private const long Never = long.MinValue;
 
     private readonly SortedSet<ShardId> _waiting = [];
 
-    // Confirmed by other members during the current verification.
+    // The catch-up questions that other members have confirmed during the current verification.
     private readonly HashSet<FactQuestion> _confirmed = [];
     private HashSet<string> _verified = [];
-    private HashSet<ShardId> _empty = []; // As of the last report.
+    private HashSet<ShardId> _empty = []; // The shards whose replicas had no data at the last report.
     private (ShardMap Map, StandbyLayout Layout)? _layout;
     private SortedDictionary<ShardId, (long FreshAt, LogIndex Applied)> _shards = [];
     private (ulong Generations, long? Since) _verifying;
@@ -33,12 +34,15 @@ internal sealed class StandbyWatch(NodeCore node)
     private bool _isEnrolling;
 
     /// <inheritdoc cref="NodeCore.StandbyLag"/>
-    /// <remarks>The gates work only once the member has recorded its role, which the map shows earlier.</remarks>
+    /// <remarks>
+    /// The map shows the standby role before the member has recorded it and turned its gates on. The lag is unbounded
+    /// meanwhile.
+    /// </remarks>
     public TimeSpan? Lag => node.View.Standby != StandbyState.None ? AgeOf(_freshAt)
         : node.Map.IsStandby(Self) ? TimeSpan.MaxValue
         : null;
 
-    /// <summary>The exchange with the other standby members.</summary>
+    /// <summary>The dependency queries to and from the other standby members.</summary>
     public RegionQuestions Questions { get; } = new(node);
 
     /// <summary>Where the replicas of the region are, by this member's map.</summary>
@@ -61,7 +65,8 @@ internal sealed class StandbyWatch(NodeCore node)
 
     private IEnumerable<Replica> Replicas => node.Replicas.Where(static replica => !replica.IsTombstoned);
 
-    // Volumes take no part in transactions.
+    // The replicas that must be consistent with each other. Volumes (shards of object data) take no part in
+    // transactions.
     private IEnumerable<Replica> Gated => Replicas.Where(static one => one is { Volume: null, KnowsNoMembers: false });
 
     /// <summary>Reads the member's file, before its replicas open.</summary>
@@ -76,7 +81,7 @@ internal sealed class StandbyWatch(NodeCore node)
         else if (node.Config.Placement is { StandsBy: true }) { Enroll(); }
     }
 
-    /// <summary>A replica's gate waits for another shard.</summary>
+    /// <summary>Records that a replica's <see cref="StandbyGate"/> waits for another shard.</summary>
     public void Await(ShardId shard) => _waiting.Add(shard);
 
     /// <summary>Retries the waiting gates and questions, because a replica has applied more entries.</summary>
@@ -91,13 +96,16 @@ internal sealed class StandbyWatch(NodeCore node)
         }
     }
 
-    /// <summary>The state that a recovery can rely on. It needs a control turn.</summary>
+    /// <summary>The state to report to a recovery. It needs a control turn (all data loops paused).</summary>
     public StandbyState Survey() =>
         _file.State == StandbyState.Consistent && (_file.Generations != Generations() || Replicas.Any(IsUnfit))
             ? StandbyState.CatchingUp
             : _file.State;
 
-    /// <summary>What a takeover needs to know if the region spreads its shards. It needs a control turn.</summary>
+    /// <summary>
+    /// The status to report for a takeover; null unless the region distributes shards among its members. It needs a
+    /// control turn.
+    /// </summary>
     public RegionSurvey? SurveyRegion()
     {
         if (!Spreads || _file.State == StandbyState.None) { return null; }
@@ -108,7 +116,7 @@ internal sealed class StandbyWatch(NodeCore node)
             Shards.Any(shard => Layout.HoldersOf(shard).Count < Layout.Members.Count), restsAt);
     }
 
-    /// <summary>Tells all members how far the replicas have come, for the planner. It needs a control turn.</summary>
+    /// <summary>Sends the progress of each replica to all members, for the planner. It needs a control turn.</summary>
     public void ReportCopies()
     {
         if (!Spreads || !node.Map.IsStandby(Self)) { return; }
@@ -122,7 +130,7 @@ internal sealed class StandbyWatch(NodeCore node)
         }
     }
 
-    /// <summary>Enough other members have caught up with a shard.</summary>
+    /// <summary>Records that enough other members have caught up with a shard.</summary>
     public void Confirm(FactQuestion question) => _confirmed.Add(question);
 
     /// <summary>Advances the timestamp in a replica's survey to the last time at which it was caught up.</summary>
@@ -136,7 +144,9 @@ internal sealed class StandbyWatch(NodeCore node)
     }
 
     /// <summary>Drops all unapplied entries, unless some can still be applied. It needs a control turn.</summary>
-    /// <param name="restsAt">The <see cref="RegionSurvey.RestsAt"/> with which the whole region rests, or 0.</param>
+    /// <param name="restsAt">
+    /// The <see cref="RegionSurvey.RestsAt"/> that the planner saw when no survivor could apply more; otherwise 0.
+    /// </param>
     /// <param name="survivors">The members that take over.</param>
     public void Seal(ulong restsAt, IReadOnlyList<NodeId> survivors)
     {
@@ -206,7 +216,8 @@ internal sealed class StandbyWatch(NodeCore node)
         if (--_rewinding == 0) { Record(new(StandbyState.Sealed)); }
     }
 
-    // A shard may still have its voters here, shortly after a planned switch.
+    // True if the replica cannot be sealed or verified: it is halted, or its shard still has voters in this region
+    // shortly after a planned switchover.
     private bool IsUnfit(Replica replica) =>
         replica.IsHalted || replica.IsVoter || replica.Members.NodesOfVoters.Any(node.Map.IsStandby);
 
@@ -217,7 +228,8 @@ internal sealed class StandbyWatch(NodeCore node)
 
     private bool Is(ReplicaPart part) => node.Map.Members.Any(member => member.Node == Self && member.Part == part);
 
-    // The region spreads first, so that a new member is not given every shard.
+    // The region is switched to distributing shards before this member registers, so that it is not assigned every
+    // shard.
     private void Enroll()
     {
         if (_isEnrolling || node.Level < FeatureLevel.StandbyMembers || !Is(ReplicaPart.Learner)) { return; }
@@ -229,10 +241,11 @@ internal sealed class StandbyWatch(NodeCore node)
 
     private void Check()
     {
-        // While the member replays the map, that may show an earlier role.
+        // While the member replays the cluster group's log, the map may show an earlier role.
         if (node.Find(ShardId.Cluster) is { } keeper && keeper.Status() is var map && map.Applied >= map.Commit)
         {
-            // The planner recognizes a takeover by the seals. Without them, it counts an unborn shard as lost.
+            // Stay sealed until the recovery ends, because the planner recognizes a takeover by that state. It would
+            // otherwise count the child of an unfinished split as lost.
             if (_file.State == StandbyState.Sealed && (ListsGivenUp() || HasBegunSplit())) { return; }
             bool isLeftOut = _file.State == StandbyState.Sealed && keeper.Peers.HearsLeader;
             if (Is(ReplicaPart.Voter)) { Record(default); }
@@ -246,7 +259,8 @@ internal sealed class StandbyWatch(NodeCore node)
         Measure(shards, asksAll: !Verify(shards) || isWaiting);
     }
 
-    // A read that was requested at some time proves that the replica lacks nothing from before that time.
+    // Measures the lag. A completed ReadIndex round proves that the replica has every write from before the round
+    // began.
     private void Measure(ShardId[] shards, bool asksAll)
     {
         long now = node.Milliseconds;
@@ -260,7 +274,7 @@ internal sealed class StandbyWatch(NodeCore node)
                 bool isElsewhere = Spreads && !node.Map.Wants(Self, shard);
                 next[shard] = isElsewhere ? (Never, LogIndex.Zero) : (freshAt, applied);
                 if (isElsewhere) { continue; }
-                node.Reconciler.Note(shard); // It may wait for a split that a snapshot has overtaken.
+                node.Reconciler.Note(shard); // Its creation may be waiting for a split that a snapshot has skipped.
                 continue;
             }
 
@@ -281,7 +295,8 @@ internal sealed class StandbyWatch(NodeCore node)
             .Min(static one => one.Value.FreshAt);
     }
 
-    // A snapshot skips the gate. What its entries depend on is here once all shards have caught up since.
+    // Returns true if the replicas are consistent across shards. A snapshot bypasses the dependency check, so after one
+    // the member is consistent only once every shard has caught up with its leader.
     private bool Verify(ShardId[] shards)
     {
         var consistent = new StandbyFile(StandbyState.Consistent, Generations())
@@ -322,7 +337,7 @@ internal sealed class StandbyWatch(NodeCore node)
         node.Publish(node.View with { Standby = file.State, IsSealing = file.State == StandbyState.Sealed });
     }
 
-    // If the write fails, the next check or order tries again.
+    // Persists the state. If the write fails, the next check or recovery order tries again.
     private void Record(StandbyFile file)
     {
         if (file == _file) { return; }
@@ -338,7 +353,8 @@ internal sealed class StandbyWatch(NodeCore node)
         if (file.State != StandbyState.Consistent) { (_shards, _verifying) = ([], default); }
         Adopt(file);
 
-        // A full member no longer waits for the half of a split, which the old shard may now trim at once.
+        // A full member no longer waits to create a split's child from the parent's files, because the parent may now
+        // delete those rows at once.
         if (file.State == StandbyState.None) { Array.ForEach(Shards, node.Reconciler.Note); }
         node.Report(default, "standby-state", $"state={file.State.ToString().ToLowerInvariant()}");
     }

@@ -8,31 +8,49 @@ namespace Quorate.Replication;
 /// <param name="Replicas">See <see cref="StandbyLayout.ReplicasOf"/>.</param>
 internal sealed record RegionShard(ShardId Shard, int Replicas)
 {
-    /// <summary>The last entry that its replica has applied; zero if it has none with data.</summary>
+    /// <summary>The applied index of this member's replica; zero if it has no replica with data.</summary>
     public LogIndex Applied { get; init; }
 
-    /// <summary>True if the whole region has caught up since the replica got its files.</summary>
+    /// <summary>
+    /// True if the replica is known to be consistent with the other shards: all of them have caught up since its last
+    /// snapshot.
+    /// </summary>
     public bool IsVerified { get; init; }
 
-    /// <summary>The last entry that has skipped the gate; zero if the replica is verified.</summary>
+    /// <summary>
+    /// The last index that was applied without the dependency check of <see cref="StandbyGate"/>, as in a snapshot. It
+    /// is zero if there is none, or if the replica is verified. A replica that is halted, or whose shard has voters in
+    /// the standby region, reports its last log index.
+    /// </summary>
     public LogIndex Ungated { get; init; }
 
     /// <summary>The learners of the shard as of <see cref="Applied"/>.</summary>
     public ImmutableArray<ReplicaPlace> Learners { get; init; } = [];
 
-    /// <summary>The shard that the next entry waits for, and an entry as of which that one lacked the step.</summary>
+    /// <summary>
+    /// The shard that the next entry depends on, and the last index at which that shard had not applied the awaited
+    /// transaction step.
+    /// </summary>
     public (ShardId Shard, LogIndex DeniedAt) Awaited { get; init; }
 }
 
-/// <summary>The part of a survey that only a member of a region that spreads its shards has.</summary>
-/// <param name="Shards">All shards of its map.</param>
-/// <param name="FullMembers">The full members by its map.</param>
-/// <param name="IsDivided">True if some standby member is not to hold some shard.</param>
-/// <param name="RestsAt">Identifies what its replicas have applied; 0 while they can apply more by themselves.</param>
+/// <summary>
+/// A standby member's recovery status, reported only if the region distributes shards among its members.
+/// </summary>
+/// <param name="Shards">All shards that its map lists, or that it holds.</param>
+/// <param name="FullMembers">The members outside the standby region, according to its map.</param>
+/// <param name="IsDivided">True if some standby member is assigned only some of the shards.</param>
+/// <param name="RestsAt">
+/// A checksum of its replicas' applied indexes. It is 0 before a takeover asks the member to drop its unapplied
+/// entries, and while a replica can still apply more.
+/// </param>
 internal sealed record RegionSurvey(
     ImmutableArray<RegionShard> Shards, ImmutableArray<NodeId> FullMembers, bool IsDivided, ulong RestsAt);
 
-/// <summary>Decides whether standby members that hold different shards can take over. See Standby.md.</summary>
+/// <summary>
+/// Decides whether standby members (the non-voting region for disaster recovery) that hold different shards can take
+/// over without breaking transaction atomicity. See Standby.md.
+/// </summary>
 internal sealed class TakeoverRules(RecoverySurvey[] surveys, RegionSurvey newest)
 {
     private readonly ILookup<ShardId, (NodeId Member, RegionShard Known)> _shards = surveys
@@ -47,7 +65,7 @@ internal sealed class TakeoverRules(RecoverySurvey[] surveys, RegionSurvey newes
         ? region.RestsAt != 0 && region.Shards.All(one => IsFinal(one.Awaited))
         : survey.Standby == StandbyState.Sealed);
 
-    /// <summary>Why the shard could continue with a part of a transaction, or without one; null if it cannot.</summary>
+    /// <summary>Returns why the shard could break transaction atomicity after a takeover; null if it cannot.</summary>
     public string? DoubtAbout(SurvivingShard shard)
     {
         if (shard.Mapped.KeepsFiles || shard.Mapped.IsRedundant || shard.Best is null) { return null; }
@@ -58,14 +76,15 @@ internal sealed class TakeoverRules(RecoverySurvey[] surveys, RegionSurvey newes
                 .Select(static one => one.Known),
         ];
 
-        // A snapshot is harmless once another replica has passed the same entries through its gate.
+        // A snapshot is harmless once another replica has applied the same entries in dependency order.
         LogIndex gated = copies.Where(static one => one.Ungated == LogIndex.Zero).Select(static one => one.Applied)
             .DefaultIfEmpty().Max();
         bool isUnknown = surveys.Any(
             one => one is { Region: null, Standby: StandbyState.CatchingUp } && holders.Contains(one.Member));
         if (copies.Length == 0 || isUnknown || copies.Any(one => one.Ungated > gated)) { return "was catching up"; }
 
-        // A member that holds the shard relies only on its own replica.
+        // A member that holds the shard checks dependencies only against its own replica. If all survivors do, lost
+        // replicas do not matter.
         bool isEverywhere = copies.Count(static one => one.IsVerified) == surveys.Length;
         return isEverywhere || shard.Shard == ShardId.Cluster ? null : DoubtAboutWitnesses(shard, copies);
     }
@@ -75,7 +94,8 @@ internal sealed class TakeoverRules(RecoverySurvey[] surveys, RegionSurvey newes
 
     private string? DoubtAboutWitnesses(SurvivingShard shard, RegionShard[] copies)
     {
-        // A replica whose removal the best one has applied cannot have been ahead of it.
+        // Other shards may have relied on a replica that is now lost. A replica whose removal the most up-to-date
+        // survivor has applied does not count, because it cannot have been ahead of that survivor.
         ReplicaPlace[] possible =
         [
             .. copies.MaxBy(static one => one.Applied)!.Learners
@@ -86,7 +106,7 @@ internal sealed class TakeoverRules(RecoverySurvey[] surveys, RegionSurvey newes
             [.. possible.Select(static one => one.Node).Except(surveys.Select(static survey => survey.Member))];
         int replicas = _shards[shard.Shard].Min(static one => one.Known.Replicas);
 
-        // A new replica may begin with an old snapshot, so it counts only once it is verified.
+        // A new replica may start from an old snapshot, so only replicas without unchecked entries count.
         int counted = copies.Count(static one => one.Ungated == LogIndex.Zero);
         if (missing.Length > 0 && (2 * missing.Length >= replicas || 2 * counted <= replicas))
         {

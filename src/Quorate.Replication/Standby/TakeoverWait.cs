@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Extends the <see cref="StartWait"/> of a full member, without a limit, until it has evidence that the standby region
-/// has not taken over. See Standby.md.
+/// Keeps a restarted full member from campaigning until it has evidence that the standby region (the non-voting members
+/// for disaster recovery) has not taken over. It extends <see cref="StartWait"/> without a time limit. See Standby.md.
 /// </summary>
 internal sealed class TakeoverWait(NodeCore node)
 {
@@ -15,11 +15,12 @@ internal sealed class TakeoverWait(NodeCore node)
     public bool IsPending => !_isCleared && !node.Map.IsStandby(node.Config.Node)
         && StandbysOf(node.Map).Any(member => !node.Hears(member) && !node.GivenUpMembers.Contains(member));
 
-    // A member whose map lacks the standby members has not waited for them.
+    // True if this member can tell others that no takeover has happened. A member whose map lists no standby members
+    // has not waited for them, so it cannot.
     private bool MayClear => !node.IsHeldBack && !node.IsStopping && !node.Map.IsStandby(node.Config.Node)
         && StandbysOf(node.Map).Any();
 
-    /// <summary>A full member that serves, or the operator, has ruled out a takeover.</summary>
+    /// <summary>Ends the wait, because a running full member or the operator has ruled out a takeover.</summary>
     public void Clear() => _isCleared = true;
 
     /// <summary>Asks all members, including those that have answered, because old answers prove nothing.</summary>
@@ -39,14 +40,17 @@ internal sealed class TakeoverWait(NodeCore node)
         if (MayClear) { PeerFrame.AddClearance(node.FrameTo(member), isRequest: false); }
     }
 
-    /// <summary>The member is about to publish this map.</summary>
+    /// <summary>Notes a change of the standby members in a map that is about to be published.</summary>
     public void MapChanges(ShardMap map)
     {
         if (ReferenceEquals(map.Placements?.Traits, node.Map.Placements?.Traits)) { return; }
         if (!StandbysOf(map).SequenceEqual(StandbysOf(node.Map))) { _changedAt = map.AsOf; }
     }
 
-    /// <summary>Flushes a change of the standby members. A start must know them before it replays the log.</summary>
+    /// <summary>
+    /// Flushes the cluster group after a change of the standby members, because a restarting member must know them
+    /// before it replays the log.
+    /// </summary>
     public void Tick()
     {
         if (_changedAt == LogIndex.Zero || node.Find(ShardId.Cluster) is not { IsHalted: false } keeper) { return; }

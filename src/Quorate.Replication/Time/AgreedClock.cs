@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The date on which the voting members of the cluster agree. It is right while most of their wall clocks are, whatever
-/// this member's own clock shows. See Time.md.
+/// The wall-clock time on which the voting members of the cluster agree. It is right while most of their wall clocks
+/// are, whatever this member's own clock shows. See Time.md.
 /// </summary>
 /// <remarks>
 /// Each clock is stored as its <em>base</em>: its Unix time minus this member's monotonic time, in milliseconds. A base
@@ -47,10 +47,13 @@ public sealed class AgreedClock
     /// <summary>The agreed Unix time in milliseconds, as of the last tick.</summary>
     internal long Now => _ticks == 0 ? 0 : _steady + _base;
 
-    /// <summary>True once a majority has agreed since the start, so that a later stamp in a log is wrong.</summary>
+    /// <summary>
+    /// True once a majority has agreed since the start. A log timestamp that is ahead of the agreed time is then known
+    /// to be wrong.
+    /// </summary>
     internal bool IsConfirmed { get; private set; }
 
-    /// <summary>True while the first answers may still come. A leader appends nothing meanwhile.</summary>
+    /// <summary>True while the first answers may still arrive. A leader appends no commands meanwhile.</summary>
     internal bool IsStarting => !IsConfirmed && (_startTicks > 0 || ExpectsAnswer);
 
     /// <summary>What the loops need to stamp entries.</summary>

@@ -3,10 +3,13 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Proposes and applies the steps of a machine's cleanups, one at a time. See Time.md.</summary>
+/// <summary>
+/// Proposes and applies the steps of a state machine's background cleanups, one at a time. See Time.md.
+/// </summary>
 internal sealed class ReplicaCleanup(ShardLoop loop, Replica replica, ImmutableArray<Cleanup> cleanups)
 {
-    // The time that a leader has slept is lost when it fails, unless an entry has recorded that time.
+    // The longest wait between cleanup steps that are pending. The time that a leader has slept is lost when it fails,
+    // unless an entry has recorded that time.
     private const long MaxPause = TimeSpan.MillisecondsPerHour;
 
     // When each cleanup last ran, or else when this replica first led, by the shard's clock.

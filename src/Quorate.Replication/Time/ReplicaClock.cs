@@ -10,9 +10,11 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
 {
-    // Milliseconds. Timestamps that are less far ahead of the agreed time never go back.
+    // Milliseconds. The next timestamp may go back only if the last one is further than this ahead of the agreed time.
     private const long MaxStampLead = 1000;
-    private const long MinPause = 500; // Milliseconds. A busy loop misses some ticks without a pause.
+
+    // Milliseconds. A shorter gap is not an outage, because a busy loop misses ticks too.
+    private const long MinPause = 500;
 
     private long _appliedTick; // When the last entry was applied here.
 
@@ -170,8 +172,9 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
         // A former leader cannot append the entry, and would stay awake for it.
         if (replica.Role != Role.Leader) { (_isTimerDue, WantsEntry) = (false, false); }
 
-        // A client renews only after its last renewal was answered, and that answer waits for the earlier entries.
-        // The commit index falls when a takeover drops entries.
+        // The clock stops while applying lags, because a client renews a lease only after its last renewal was
+        // answered, and that answer waits for the earlier entries. The commit index falls when a standby takeover drops
+        // entries.
         if (replica.Applied >= _backlog.End || commit < _backlog.End) { _backlog = (commit, replica.Now); }
         bool isBehind = replica.Now - _backlog.Since > replica.Config.Raft.ElectionTicks / 2;
         if (!isBehind || machine.CountsOutages) { _ledTicks++; }

@@ -49,7 +49,9 @@ internal enum PeerItem : byte
     /// </summary>
     OrderedForward = 11,
 
-    /// <summary>A recovery has given these members up; body: n varuint, n x node u64. Only they get it.</summary>
+    /// <summary>
+    /// A forced recovery declared these members lost, and only they get it. Body: n varuint, n x node u64.
+    /// </summary>
     GivenUp = 12,
 
     /// <summary>Asks for the time, from <see cref="FeatureLevel.AgreedTime"/> on; body: own time varint.</summary>
@@ -59,14 +61,15 @@ internal enum PeerItem : byte
     ClockAnswer = 14,
 
     /// <summary>
-    /// Only in a cluster with standby members. Body: 1 asks whether a takeover can be ruled out, and 0 says that it
-    /// can.
+    /// Only in a cluster with standby members. Body: 1 asks whether a takeover by the standby region can be ruled out,
+    /// and 0 says that it can.
     /// </summary>
     Clearance = 15,
 
     /// <summary>
-    /// Between standby members, once <see cref="PlacementTable.SpreadsStandby"/> is set. Body: step u8 | shard varuint
-    /// | the fact: entry u64, step u8, driver u64, sequence u64 | the entry of a denial varuint.
+    /// A <see cref="FactQuestion"/> or its answer. It is sent between standby members, once
+    /// <see cref="PlacementTable.SpreadsStandby"/> is set. Body: step u8 | shard varuint | the fact: entry u64, step
+    /// u8, driver u64, sequence u64 | the entry of a denial varuint.
     /// </summary>
     Question = 20,
 
