@@ -24,8 +24,8 @@ internal enum ClusterRecordsState : byte
 /// Layout: format u8 (1) | state u8 | n varuint, n x (replica u64 | node u64).
 /// </summary>
 /// <param name="State">Whether this group stores the records.</param>
-/// <param name="Heirs">The initial voters of the cluster group; empty before the move begins.</param>
-internal sealed record ClusterRecordsPlace(ClusterRecordsState State, ImmutableArray<ReplicaPlace> Heirs)
+/// <param name="ClusterGroupVoters">The initial voters of the cluster group; empty before the move begins.</param>
+internal sealed record ClusterRecordsPlace(ClusterRecordsState State, ImmutableArray<ReplicaPlace> ClusterGroupVoters)
 {
     private const byte Format = 1;
 
@@ -39,10 +39,11 @@ internal sealed record ClusterRecordsPlace(ClusterRecordsState State, ImmutableA
         var reader = new ByteReader(record);
         byte format = reader.U8();
         var state = (ClusterRecordsState)reader.U8();
-        ImmutableArray<ReplicaPlace>.Builder heirs = ImmutableArray.CreateBuilder<ReplicaPlace>(reader.Count(reader.Remaining / 16));
-        while (heirs.Count < heirs.Capacity) { heirs.Add(new(new(reader.U64()), new(reader.U64()))); }
+        ImmutableArray<ReplicaPlace>.Builder voters =
+            ImmutableArray.CreateBuilder<ReplicaPlace>(reader.Count(reader.Remaining / 16));
+        while (voters.Count < voters.Capacity) { voters.Add(new(new(reader.U64()), new(reader.U64()))); }
         Invariant.Holds(reader.AtEnd && format == Format, $"{shard}: the place of the cluster's records has {record.Length} bytes, format {format}");
-        return new(state, heirs.MoveToImmutable());
+        return new(state, voters.MoveToImmutable());
     }
 
     /// <summary>Encodes the record.</summary>
@@ -50,8 +51,8 @@ internal sealed record ClusterRecordsPlace(ClusterRecordsState State, ImmutableA
     {
         record.U8(Format);
         record.U8((byte)State);
-        record.VarUInt((ulong)Heirs.Length);
-        foreach ((ReplicaId replica, NodeId node) in Heirs)
+        record.VarUInt((ulong)ClusterGroupVoters.Length);
+        foreach ((ReplicaId replica, NodeId node) in ClusterGroupVoters)
         {
             record.U64(replica.Value);
             record.U64(node.Value);

@@ -104,7 +104,11 @@ internal static partial class HostCommand
     /// <param name="store">Receives the adopted records.</param>
     public static ClusterRecordsPlace Apply(ReadOnlySpan<byte> command, ImmutableArray<ReplicaPlace> voters, ClusterRecordsPlace before, IStoreWriter store)
     {
-        if (command is [0, FreezeKind] && before is { State: ClusterRecordsState.Kept, Heirs.IsEmpty: true }) { return new(ClusterRecordsState.Frozen, voters); }
+        if (command is [0, FreezeKind]
+            && before is { State: ClusterRecordsState.Kept, ClusterGroupVoters.IsEmpty: true })
+        {
+            return new(ClusterRecordsState.Frozen, voters);
+        }
         if (command is [0, GiveKind] && before.State == ClusterRecordsState.Frozen) { return before with { State = ClusterRecordsState.Given }; }
         if (command is not [0, AdoptKind, ..] || before.State != ClusterRecordsState.Awaited) { return before; }
         var reader = new ByteReader(command[2..]);

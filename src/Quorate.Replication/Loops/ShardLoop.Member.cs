@@ -165,7 +165,7 @@ public sealed partial class ShardLoop
 
     // No election will happen while the member waits to rule out a takeover by the standby region, so a request fails
     // at once.
-    private bool IsInDoubt(ShardId shard) => View.AwaitsStandby && Find(shard) is { Leader.IsNone: true };
+    private bool AwaitsTakeoverCheck(ShardId shard) => View.AwaitsStandby && Find(shard) is { Leader.IsNone: true };
 
     // The session knows a shard that this node does not know, so the requested one may have moved or been deleted.
     private void ReadMapFirst(ReadRequest request)

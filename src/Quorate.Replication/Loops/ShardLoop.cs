@@ -179,7 +179,10 @@ public sealed partial class ShardLoop
         {
             request.Reject(RequestOutcome.NoShard);
         }
-        else if (request.Identity is null && IsInDoubt(request.Shard)) { request.Reject(RequestOutcome.NoLeader); }
+        else if (request.Identity is null && AwaitsTakeoverCheck(request.Shard))
+        {
+            request.Reject(RequestOutcome.NoLeader);
+        }
         else if (replica is { IsTombstoned: false }) { replica.Propose(request); }
         else if (request.Identity is not null || !TryGoOn(request, replica)) { request.Reject(RequestOutcome.NoShard); }
     }
@@ -189,7 +192,7 @@ public sealed partial class ShardLoop
     {
         bool isDeleted = request.Level.Kind == ReadKind.Session && Keyspaces.IsDeleted(request.Shard);
         if (View.IsStopping) { request.Complete(RequestOutcome.Stopping, null); }
-        else if (request.Level.Kind == ReadKind.Linearizable && IsInDoubt(request.Shard))
+        else if (request.Level.Kind == ReadKind.Linearizable && AwaitsTakeoverCheck(request.Shard))
         {
             request.Complete(RequestOutcome.NoLeader, null);
         }

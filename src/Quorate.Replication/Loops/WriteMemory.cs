@@ -10,7 +10,7 @@ namespace Quorate.Replication;
 internal sealed class WriteMemory(NodeConfig config)
 {
     private const int TicksPerCount = 4;
-    private const int SystemPart = 8; // Each system shard may always use an eighth of the budget.
+    private const int SystemShareDivisor = 8; // Each system shard may always use an eighth of the budget.
 
     private readonly List<Replica> _holders = []; // Also sleeping ones, which flush only after some seconds.
     private long _ticks;
@@ -102,5 +102,5 @@ internal sealed class WriteMemory(NodeConfig config)
         _pressure > 0 && replica.Engine.UnflushedBytes > ShareOf(replica) ? _pressure : 0;
 
     private long ShareOf(Replica replica) =>
-        replica.IsSystem ? Math.Max(_share, config.WriteMemoryBytes / SystemPart) : _share;
+        replica.IsSystem ? Math.Max(_share, config.WriteMemoryBytes / SystemShareDivisor) : _share;
 }

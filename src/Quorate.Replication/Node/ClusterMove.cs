@@ -30,9 +30,12 @@ internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
 
         if (!node.Has(ShardId.Cluster))
         {
-            foreach (ReplicaPlace heir in first.ClusterRecords.Heirs)
+            foreach (ReplicaPlace voter in first.ClusterRecords.ClusterGroupVoters)
             {
-                if (heir.Node == node.Config.Node) { keeper.Inherit(first.ClusterRecords.Heirs, heir.Replica); }
+                if (voter.Node == node.Config.Node)
+                {
+                    keeper.CreateInitialClusterVoter(first.ClusterRecords.ClusterGroupVoters, voter.Replica);
+                }
             }
         }
 

@@ -321,7 +321,7 @@ public sealed partial class NodeCore : IDisposable
         TakeoverWait.Tick();
         Quotas.Tick();
         Runner?.Tick();
-        if (Now % Config.Raft.ElectionTicks == 0) { Peers.GreetStrangers(); }
+        if (Now % Config.Raft.ElectionTicks == 0) { Peers.GreetUnknownVoters(); }
     }
 
     /// <summary>Lets the controllers act on what has changed, at the start of a flush of the system loop.</summary>

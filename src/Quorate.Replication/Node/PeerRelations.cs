@@ -10,7 +10,7 @@ namespace Quorate.Replication;
 internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
 {
     private long _reportedTick;
-    private bool _mayHaveStrangers;
+    private bool _mayHaveUnknownVoters;
 
     private PeerHearing Hearing => node.SystemLoop.Hearing;
 
@@ -51,7 +51,7 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
     }
 
     /// <summary>Notes that a replica may have members that this one has never met.</summary>
-    public void MembersChanged() => _mayHaveStrangers = true;
+    public void MembersChanged() => _mayHaveUnknownVoters = true;
 
     /// <summary>Forgets the peers that have been silent for too long.</summary>
     public void Expire()
@@ -77,9 +77,9 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
     /// Greets the voters that this member has never met. Followers do not talk to each other until an election, and
     /// then it would be too late to find out that one has lost its disk.
     /// </summary>
-    public void GreetStrangers()
+    public void GreetUnknownVoters()
     {
-        if (_mayHaveStrangers) { node.Control(Greet); }
+        if (_mayHaveUnknownVoters) { node.Control(Greet); }
     }
 
     /// <summary>
@@ -168,15 +168,16 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
 
     private void Greet()
     {
-        var strangers = new SortedSet<NodeId>();
+        var unknownVoters = new SortedSet<NodeId>();
         foreach (Replica replica in node.Replicas.Where(static replica => replica.IsVoter))
         {
-            strangers.UnionWith(replica.Members.NodesOfVoters.Where(voter => !directories.Known.ContainsKey(voter)));
+            unknownVoters.UnionWith(
+                replica.Members.NodesOfVoters.Where(voter => !directories.Known.ContainsKey(voter)));
         }
 
-        strangers.Remove(node.Config.Node);
-        _mayHaveStrangers = strangers.Count > 0;
-        foreach (NodeId stranger in strangers) { PeerFrame.AddGreeting(node.FrameTo(stranger), wantsAnswer: true); }
+        unknownVoters.Remove(node.Config.Node);
+        _mayHaveUnknownVoters = unknownVoters.Count > 0;
+        foreach (NodeId voter in unknownVoters) { PeerFrame.AddGreeting(node.FrameTo(voter), wantsAnswer: true); }
     }
 
     // The peer has lost its votes and its log with its data directory, so its frames are ignored. It is notified, so

@@ -63,7 +63,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     public void Note(ShardId shard) => _noted.Add(shard);
 
     /// <summary>Creates this node's replica as an initial voter of the cluster group, unless it exists.</summary>
-    public void Inherit(ImmutableArray<ReplicaPlace> voters, ReplicaId self)
+    public void CreateInitialClusterVoter(ImmutableArray<ReplicaPlace> voters, ReplicaId self)
     {
         _cluster ??= new("", ShardId.Cluster, node.Config.ClusterMachine, voters, QuotaBytes: 0);
         Begin(ShardId.Cluster, self);
@@ -80,7 +80,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
         {
             // A member of the first shard finds the initial voters in that shard's log, perhaps in this very turn. A
             // node that joins later starts with an empty membership, and learns it from the leader.
-            if (node.Config.ClusterMachine == 0 || MayInherit(node.Find(ShardId.First))) { return; }
+            if (node.Config.ClusterMachine == 0 || MayBeInitialClusterVoter(node.Find(ShardId.First))) { return; }
             _cluster ??= new("", ShardId.Cluster, node.Config.ClusterMachine, [], QuotaBytes: 0);
         }
 
@@ -95,7 +95,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
         node.Keyspaces.Find(shard)?.SplitInto(shard) is { Voters.IsEmpty: false } split
         && node.Map.Wants(node.Config.Node, shard)
         && node.Peek(shard) is null or { KnowsNoMembers: true, IsBlank: false, IsTombstoned: false }
-        && ((node.Peek(split.Parent) is { IsTombstoned: false } parent && parent.Splits.MayGiveHalfOf(shard))
+        && ((node.Peek(split.Parent) is { IsTombstoned: false } parent && parent.Splits.CanSupplyRowsOf(shard))
             || CanRebuild(split.Parent));
 
     /// <summary>
@@ -106,7 +106,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     public void Rebuild(ShardId shard)
     {
         if (!CanRebuild(shard) || Find(shard)?.SplitInto(shard) is not { } split) { return; }
-        if (node.Find(split.Parent)?.Splits.HasHalfOf(shard) != true) { return; }
+        if (node.Find(split.Parent)?.Splits.HasFlushedRowsOf(shard) != true) { return; }
         _rebuilt.Add(shard);
         if (node.Find(shard) is { } empty) { Discard(empty); }
         Compare(shard);
@@ -127,8 +127,9 @@ internal sealed class ReplicaReconciler(NodeCore node)
     });
 
     // A replica of the first shard that knows no members has joined later, and is not an initial voter.
-    private bool MayInherit(Replica? first) =>
-        (first is { ClusterRecords.State: ClusterRecordsState.Kept } && first.Membership.All.Any()) || first?.ClusterRecords.Heirs.Any(heir => heir.Node == node.Config.Node) == true;
+    private bool MayBeInitialClusterVoter(Replica? first) =>
+        (first is { ClusterRecords.State: ClusterRecordsState.Kept } && first.Membership.All.Any())
+        || first?.ClusterRecords.ClusterGroupVoters.Any(voter => voter.Node == node.Config.Node) == true;
 
     private Keyspace? Find(ShardId shard) =>
         shard == ShardId.Cluster ? _cluster
@@ -152,12 +153,15 @@ internal sealed class ReplicaReconciler(NodeCore node)
     // A replica is not created while its predecessor's files exist. The shard is compared again after their deletion.
     private void Want(ShardId shard, ReplicaId self)
     {
-        if (!node.Has(shard) && !_working.Contains(shard) && !_gone.ContainsKey(shard) && HasBeginning(shard, self)) { _wanted[shard] = self; }
+        if (!node.Has(shard) && !_working.Contains(shard) && !_gone.ContainsKey(shard) && HasInitialState(shard, self))
+        {
+            _wanted[shard] = self;
+        }
     }
 
     // An initial voter of a split's new shard starts from the parent's files, so it waits until those have the split.
-    private bool HasBeginning(ShardId shard, ReplicaId self) =>
-        SplitFor(shard, self) is not { } split || node.Find(split.Parent)?.Splits.HasHalfOf(shard) == true;
+    private bool HasInitialState(ShardId shard, ReplicaId self) =>
+        SplitFor(shard, self) is not { } split || node.Find(split.Parent)?.Splits.HasFlushedRowsOf(shard) == true;
 
     // Once the new shard has a leader, a node that has lost the parent starts empty, like one that joins later.
     private GroupSplit? SplitFor(ShardId shard, ReplicaId self) => StandbySplitFor(shard) ?? VoterSplitFor(shard, self);
@@ -166,7 +170,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     // slots meanwhile.
     private GroupSplit? StandbySplitFor(ShardId shard) =>
         node.View.Standby != StandbyState.None && Find(shard)?.SplitInto(shard) is { Voters.IsEmpty: false } split
-        && node.Find(split.Parent) is { } parent && parent.Splits.MayGiveHalfOf(shard)
+        && node.Find(split.Parent) is { } parent && parent.Splits.CanSupplyRowsOf(shard)
         && (_rebuilt.Contains(shard) || !SkipsSplit(parent, split))
             ? split
             : null;
@@ -234,7 +238,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
         Prng random = node.SplitRandom(descriptor.Shard.Value);
         if (split is not null)
         {
-            CreateHalf(split, descriptor, self, random);
+            CreateFromParent(split, descriptor, self, random);
             return;
         }
 
@@ -269,10 +273,10 @@ internal sealed class ReplicaReconciler(NodeCore node)
     }
 
     // The descriptor is written last. Without it, the files are ignored, and are created again from the parent's files.
-    private void CreateHalf(GroupSplit split, ShardDescriptor descriptor, ReplicaId self, Prng random)
+    private void CreateFromParent(GroupSplit split, ShardDescriptor descriptor, ReplicaId self, Prng random)
     {
         // The parent notifies this class once the child's rows are flushed.
-        if (node.Find(split.Parent)?.Splits.OpenHalf(descriptor.Shard) is not { } half) { return; }
+        if (node.Find(split.Parent)?.Splits.OpenChildState(descriptor.Shard) is not { } half) { return; }
         ShardLoop loop = node.Assign(descriptor.Shard);
         Replica? created = null;
         Exception? refusal = null;
@@ -306,7 +310,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
                 }
 
                 if (loop.UsedOf(descriptor.Shard) is { Requests: not null } used) { created!.ContinueAfter(used); }
-                created!.Gate.BeginWithHalf();
+                created!.Gate.MarkCheckedByParent();
                 node.AddReplica(created!);
                 node.Report(descriptor.Shard, "replica-created", $"replica={self} from={split.Parent.Value}");
             });

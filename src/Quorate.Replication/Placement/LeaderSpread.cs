@@ -46,7 +46,7 @@ internal sealed class LeaderSpread
             (NodeId from, ShardId keyspace) = (_leaders[shard.Shard], ShardedKeyspaceOf(shard.Shard));
             NodeId[] preferred = Preferred(shard);
             NodeId to = preferred.Where(one => CanTakeOver(one, shard.Shard))
-                .Where(one => !preferred.Contains(from) || Evens(from, one, keyspace))
+                .Where(one => !preferred.Contains(from) || ImprovesBalance(from, one, keyspace))
                 .OrderBy(one => LoadAfter(one, keyspace)).ThenBy(one => LoadAfter(one, default))
                 .ThenByDescending(one => PlanDraft.TieBreaker(shard.Shard, one)).FirstOrDefault();
             if (to == NodeId.None) { continue; }
@@ -97,7 +97,7 @@ internal sealed class LeaderSpread
         && _members[member].Facts is { Mode: MemberMode.Full, Traits.Standby: StandbyRole.None, Load: { } load }
         && load.Pressure <= _report.Limits.MaxPressure;
 
-    private bool Evens(NodeId from, NodeId to, ShardId keyspace)
+    private bool ImprovesBalance(NodeId from, NodeId to, ShardId keyspace)
     {
         long gain = Gain(keyspace);
         return (gain == 0 ? Gain(default) : gain) > 0;

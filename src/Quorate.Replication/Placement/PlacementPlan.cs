@@ -40,7 +40,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         Repair(draft);
         Drain(draft);
         DropSurplus(draft);
-        ReturnSites(draft);
+        MoveMisplacedSites(draft);
         FollowLabels(draft);
         SpreadOverZones(draft);
         RelieveDisks(draft, limits);
@@ -147,7 +147,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
 
     // Moves misplaced sites (independent full copies of a keyspace). A site can be misplaced after an offline restore,
     // or when its member restarts in another region.
-    private static void ReturnSites(PlanDraft draft)
+    private static void MoveMisplacedSites(PlanDraft draft)
     {
         foreach (ShardPlacements shard in draft.Shards.Where(draft.Sites.ApplyTo).Where(draft.IsSettled))
         {
@@ -257,7 +257,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
             foreach (NodeId to in takers)
             {
                 long gap = shares[from].Above - shares[to].Above;
-                if (!IsOff(shares[from], limits) && !IsOff(shares[to], limits)) { continue; }
+                if (!ExceedsTolerance(shares[from], limits) && !ExceedsTolerance(shares[to], limits)) { continue; }
                 foreach (ShardPlacements shard in movable.Where(shard => shard.On(from) is not null && 2 * draft.UnitsOf(shard) < gap && draft.UnitsOf(shard) <= -shares[to].Above && draft.MayGet(to, shard))
                     // Large replicas need the fewest moves.
                     .OrderByDescending(draft.UnitsOf).ThenByDescending(shard => PlanDraft.TieBreaker(shard.Shard, to)))
@@ -271,7 +271,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         return false;
     }
 
-    private static bool IsOff((long Above, long Share) node, PlacementLimits limits) => Int128.Abs(node.Above) * 100 > (Int128)node.Share * limits.GapPercent;
+    private static bool ExceedsTolerance((long Above, long Share) node, PlacementLimits limits) =>
+        Int128.Abs(node.Above) * 100 > (Int128)node.Share * limits.GapPercent;
 
     internal static bool IsAsSpread(PlanDraft draft, ShardPlacements shard, NodeId from, NodeId to)
     {

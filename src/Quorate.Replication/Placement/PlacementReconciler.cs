@@ -108,7 +108,7 @@ internal sealed class PlacementReconciler(NodeCore node)
     private void Compare()
     {
         if (_isAsking || _mayAct || node.Find(node.Map.Keeper) is not { } keeper) { return; }
-        _asked = [.. Differing().Where(HasToDo).Take(MaxAtOnce).Select(static replica => (replica, replica.Term))];
+        _asked = [.. Differing().Where(NeedsChangeOrReport).Take(MaxAtOnce).Select(static one => (one, one.Term))];
         if (_asked.Count > 0) { Ask(keeper); }
     }
 
@@ -137,7 +137,7 @@ internal sealed class PlacementReconciler(NodeCore node)
         return differing;
     }
 
-    private bool HasToDo(Replica replica) => NextOf(replica) is not null || MayReport(replica);
+    private bool NeedsChangeOrReport(Replica replica) => NextOf(replica) is not null || MayReport(replica);
 
     private IEnumerable<Replica> Led() =>
         node.Keyspaces.Shards.Prepend(ShardId.Cluster).Prepend(ShardId.First).Where(shard => shard != node.Map.Keeper)
@@ -172,13 +172,13 @@ internal sealed class PlacementReconciler(NodeCore node)
 
     // True if the map has the current members, and lists no replica that has left.
     private bool IsReported(Replica replica) => node.Map.Placements?.Find(replica.Shard) is not { } known
-        || (replica.Members.Placements.SequenceEqual(known.Members) && !ListsGone(known, replica));
+        || (replica.Members.Placements.SequenceEqual(known.Members) && !ListsDepartedReplica(known, replica));
 
     // A replica that has left is reported at once, because its node may be waiting to host a replacement. Anything else
     // is reported when the group matches the map, or has made progress and is now blocked.
     private bool MayReport(Replica replica) =>
         !_reporting.Contains(replica.Shard) && replica.CanChangeMembers && !IsReported(replica) && node.Map.Placements?.Find(replica.Shard) is { } known
-        && (ListsGone(known, replica) || GroupChange.IsDone(replica.Members.Placements, known.Wanted)
+        && (ListsDepartedReplica(known, replica) || GroupChange.IsDone(replica.Members.Placements, known.Wanted)
             || HasNewVotersAndWaits(known, replica)
             || replica.Volume?.NeedsPlanner(known, node.VolumeHost.IsAlive) == true);
 
@@ -188,7 +188,7 @@ internal sealed class PlacementReconciler(NodeCore node)
         replica.Members.Placements.Any(member => member.Part == ReplicaPart.Voter && !known.Members.Contains(member))
         && known.Wanted.Any(wanted => wanted.Part == ReplicaPart.Voter && !replica.Members.Placements.Contains(wanted));
 
-    private static bool ListsGone(ShardPlacements known, Replica replica) =>
+    private static bool ListsDepartedReplica(ShardPlacements known, Replica replica) =>
         known.Wanted.Any(placement => placement.Part == ReplicaPart.None && !replica.Membership.Contains(placement.Replica));
 
     // Confirms leadership with a linearizable read before the members are reported. The report makes the map drop the

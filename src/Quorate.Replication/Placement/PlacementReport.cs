@@ -141,7 +141,7 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
 
     /// <summary>The keyspaces with a site that shares a member with another, or is outside its region.</summary>
     public IEnumerable<Keyspace> Crowded() =>
-        Keyspaces.All.Where(keyspace => keyspace.Sites.Any(site => Strays(keyspace, site).Any()));
+        Keyspaces.All.Where(keyspace => keyspace.Sites.Any(site => MisplacedHolders(keyspace, site).Any()));
 
     /// <summary>The number of shards that have or are to get a replica on the member.</summary>
     public int CopiesOn(NodeId node) => Table.All.Count(shard => shard.Wanted.Any(placement => placement.Node == node) || shard.Members.Any(member => member.Node == node));
@@ -209,7 +209,7 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     private PlacedGroup AsSite(PlacedGroup group, KeyspaceSite site)
     {
         Keyspace keyspace = Keyspaces.Find(site.Shard)!;
-        bool isToMove = Strays(keyspace, site).Any() && Nodes.Any(member =>
+        bool isToMove = MisplacedHolders(keyspace, site).Any() && Nodes.Any(member =>
             member is { IsVoter: true, Mode: not MemberMode.Leaving } && !group.Voters.Contains(member.Node)
             && member.Traits.IsIn(site.Region) && Table.SiteFits(Keyspaces, site.Shard, member.Node));
         return group with
@@ -219,7 +219,7 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
         };
     }
 
-    private IEnumerable<NodeId> Strays(Keyspace keyspace, KeyspaceSite site) =>
+    private IEnumerable<NodeId> MisplacedHolders(Keyspace keyspace, KeyspaceSite site) =>
         Table.Find(site.Shard) is not { Copies: > 0 } placed ? [] : placed.Wanted.Select(static one => one.Node)
             .Where(holder => Table.Traits.ContainsKey(holder) && (site.Region.Length > 0
                 ? !Table.TraitsOf(holder).IsIn(site.Region)

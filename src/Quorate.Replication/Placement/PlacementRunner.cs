@@ -175,7 +175,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     public ImmutableArray<NodeFacts> Facts(PlacementTable table)
     {
         Replica? keeper = node.FindAny(node.Map.Keeper);
-        long patience = keeper is { Role: Role.Leader } ? node.Config.Raft.ElectionTicks : 3L * config.LoadTicks;
+        long timeoutTicks = keeper is { Role: Role.Leader } ? node.Config.Raft.ElectionTicks : 3L * config.LoadTicks;
         return
         [
             .. node.Map.Members.OrderBy(static member => member.Node).Select(member =>
@@ -183,7 +183,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
                 MemberTraits traits = table.TraitsOf(member.Node);
                 MemberMode mode = traits.ModeAt(keeper?.ClockNow ?? 0);
                 long ticks = member.Node == node.Config.Node ? 0 : node.Now - _heard.GetValueOrDefault(member.Node, node.Now);
-                long silence = ticks <= patience ? 0 : ticks * node.Config.TickMilliseconds;
+                long silence = ticks <= timeoutTicks ? 0 : ticks * node.Config.TickMilliseconds;
                 return new NodeFacts(traits)
                 {
                     Mode = mode,

@@ -10,7 +10,7 @@ namespace Quorate.Replication;
 /// <param name="firstRow">The <see cref="ISplitMachine.RowsOf"/> of any slot.</param>
 internal sealed class SlotWeights(SlotRange slots, ReadOnlyMemory<byte> firstRow)
 {
-    private const int MinPart = 8; // The smaller side of a split must exceed an eighth of the threshold.
+    private const int MinSideDivisor = 8; // The smaller side of a split must exceed an eighth of the threshold.
 
     private readonly byte[] _prefix = firstRow[..^sizeof(ushort)].ToArray();
     private readonly long[] _bytes = new long[slots.Last - slots.First + 1];
@@ -45,6 +45,6 @@ internal sealed class SlotWeights(SlotRange slots, ReadOnlyMemory<byte> firstRow
             if (slot > 1 && (lighter > best.Lighter || isNearer)) { best = (lighter, slot); }
         }
 
-        return best.Lighter > threshold / MinPart ? best.Slot : null;
+        return best.Lighter > threshold / MinSideDivisor ? best.Slot : null;
     }
 }

@@ -12,7 +12,7 @@ namespace Quorate.Replication;
 /// <param name="window">The number of entries for which a duplicate is detected.</param>
 internal sealed class AppliedCommands(int window)
 {
-    private const int ForgetAtPart = 8; // Old records are deleted when they exceed this fraction of the window.
+    private const int ExcessDivisor = 8; // Old records are deleted when they exceed this fraction of the window.
 
     private readonly SessionTable _sessions = new();
     private readonly ByteWriter _record = new();
@@ -104,7 +104,7 @@ internal sealed class AppliedCommands(int window)
         Span<byte> key = stackalloc byte[16];
         ulong before = engine.Writes;
         engine.Put(HostRecords.AppliedKey(index, key), _record.Written);
-        if (index - _firstRecord >= window + (window / ForgetAtPart))
+        if (index - _firstRecord >= window + (window / ExcessDivisor))
         {
             ForgetRecords(engine, new(index.Value - (ulong)window), key);
         }

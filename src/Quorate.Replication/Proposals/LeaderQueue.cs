@@ -202,12 +202,12 @@ internal sealed class LeaderQueue(
     private void Enqueue(in Item item, bool isOrdinary = false)
     {
         QueuedCommand command = item.Command;
-        bool isJudged = !isOrdinary && replica.MemberChanges.IsMemberCommand(command.Command);
+        bool isMemberCommand = !isOrdinary && replica.MemberChanges.IsMemberCommand(command.Command);
         bool isHeld = !isOrdinary && IsPaused && replica.IsPausable(command.Command.Span);
-        bool isLarge = !isJudged &&
+        bool isLarge = !isMemberCommand &&
             (isHeld || command.Command.Length > MaxSmallBytes || order.Follows(command, CommandPlace.LargeQueue));
         order.Place(command, isLarge ? CommandPlace.LargeQueue : CommandPlace.SmallQueue);
-        (isJudged ? _members : isLarge ? _large : _small).Enqueue(item);
+        (isMemberCommand ? _members : isLarge ? _large : _small).Enqueue(item);
         Bytes += command.Command.Length;
         if (isLarge) { LargeBytes += command.Command.Length; }
     }

@@ -81,7 +81,7 @@ internal sealed class MemberRecovery(NodeCore node)
         if (node.IsStopping) { return $"{self} is stopping"; }
         if (order.GiveUp.Contains(self)) { return $"{self} cannot give itself up"; }
         if (GiveUp(order.GiveUp) is { } refusal) { return refusal; }
-        if (order.Seals) { node.Standby.Seal(order.RestsAt, order.Survivors); }
+        if (order.Seals) { node.Standby.Seal(order.QuiescentStateHash, order.Survivors); }
         foreach (ShardId shard in order.Rebuild) { node.Reconciler.Rebuild(shard); }
         foreach (ShardId shard in order.Waive) { node.Find(shard)?.Recovery.WaivePromises(); }
         foreach (ForcedElection election in order.Elections)

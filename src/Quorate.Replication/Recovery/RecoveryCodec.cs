@@ -31,7 +31,7 @@ internal static class RecoveryCodec
         writer.VarUInt(survey.Keeper.Value);
         writer.VarUInt(survey.MapApplied.Value);
         writer.VarUInt(survey.NextReplica.Value);
-        HostRecords.WritePlaces(writer, survey.Heirs);
+        HostRecords.WritePlaces(writer, survey.ClusterGroupVoters);
         WriteList(writer, survey.Map, Write);
         WriteList(writer, survey.Replicas, Write);
         if (survey.Standby != StandbyState.None) { writer.U8((byte)survey.Standby); }
@@ -41,7 +41,7 @@ internal static class RecoveryCodec
             WriteList(writer, region.Shards, Write);
             Write(writer, region.FullMembers);
             writer.Bool(region.IsDivided);
-            writer.U64(region.RestsAt);
+            writer.U64(region.QuiescentStateHash);
         }
 
         return writer.ToArray();
@@ -58,7 +58,7 @@ internal static class RecoveryCodec
             Keeper = new(reader.VarUInt()),
             MapApplied = new(reader.VarUInt()),
             NextReplica = new(reader.VarUInt()),
-            Heirs = ReadPlaces(ref reader),
+            ClusterGroupVoters = ReadPlaces(ref reader),
             Map = ReadList(ref reader, ReadShard),
             Replicas = ReadList(ref reader, ReadReplica),
             Standby = reader.Remaining > 0 ? (StandbyState)reader.Count((int)StandbyState.Sealed) : StandbyState.None,
@@ -86,7 +86,7 @@ internal static class RecoveryCodec
         if (!order.Rebuild.IsEmpty || !order.Survivors.IsEmpty) { WriteShards(writer, order.Rebuild); }
         if (!order.Survivors.IsEmpty)
         {
-            writer.U64(order.RestsAt);
+            writer.U64(order.QuiescentStateHash);
             Write(writer, order.Survivors);
         }
 
@@ -106,7 +106,7 @@ internal static class RecoveryCodec
             Expel = ReadNodes(ref reader),
             Seals = reader.Remaining > 0 && reader.Bool(),
             Rebuild = reader.Remaining > 0 ? ReadShards(ref reader) : [],
-            RestsAt = reader.Remaining > 0 ? reader.U64() : 0,
+            QuiescentStateHash = reader.Remaining > 0 ? reader.U64() : 0,
             Survivors = reader.Remaining > 0 ? ReadNodes(ref reader) : [],
         };
         return reader.AtEnd && !order.GiveUp.Contains(NodeId.None) && order.Elections.All(IsValid) ? order : null;
@@ -134,7 +134,7 @@ internal static class RecoveryCodec
         writer.VarUInt((ulong)shard.Replicas);
         writer.VarUInt(shard.Applied.Value);
         writer.Bool(shard.IsVerified);
-        writer.VarUInt(shard.Ungated.Value);
+        writer.VarUInt(shard.LastUnchecked.Value);
         HostRecords.WritePlaces(writer, shard.Learners);
         writer.VarUInt(shard.Awaited.Shard.Value);
         writer.VarUInt(shard.Awaited.DeniedAt.Value);
@@ -144,7 +144,7 @@ internal static class RecoveryCodec
     {
         Applied = new(from.VarUInt()),
         IsVerified = from.Bool(),
-        Ungated = new(from.VarUInt()),
+        LastUnchecked = new(from.VarUInt()),
         Learners = ReadPlaces(ref from),
         Awaited = (new(from.VarUInt()), new(from.VarUInt())),
     };

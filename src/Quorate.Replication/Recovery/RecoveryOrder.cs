@@ -18,10 +18,11 @@ public sealed record RecoveryOrder(NodeId Member)
     internal bool Seals { get; init; }
 
     /// <summary>
-    /// The <see cref="RegionSurvey.RestsAt"/> that the planner saw. If the standby region distributes shards among its
-    /// members, the member seals only if its state still matches this value, and never if the value is 0.
+    /// The <see cref="RegionSurvey.QuiescentStateHash"/> that the planner saw. If the standby region distributes
+    /// shards among its members, the member seals only if its state still matches this value, and
+    /// never if the value is 0.
     /// </summary>
-    internal ulong RestsAt { get; init; }
+    internal ulong QuiescentStateHash { get; init; }
 
     /// <summary>
     /// The surviving members, which it asks about transaction steps before it seals. Empty unless the standby region

@@ -33,11 +33,12 @@ internal sealed class RecoveryPlanner
         _region = _isTakeover && newest.Region is { } region ? new(surveys, region) : null;
         ILookup<ShardId, ReplicaSurvey> replicas =
             surveys.SelectMany(static survey => survey.Replicas).ToLookup(static replica => replica.Shard);
-        ImmutableArray<ReplicaPlace> heirs = [.. surveys.SelectMany(static survey => survey.Heirs).Distinct()];
+        ImmutableArray<ReplicaPlace> clusterGroupVoters =
+            [.. surveys.SelectMany(static survey => survey.ClusterGroupVoters).Distinct()];
         List<MappedShard> map = [new(ShardId.First, "default"), .. newest.Map];
-        if (!heirs.IsEmpty || newest.Keeper == ShardId.Cluster)
+        if (!clusterGroupVoters.IsEmpty || newest.Keeper == ShardId.Cluster)
         {
-            map.Add(new(ShardId.Cluster, "") { InitialVoters = heirs });
+            map.Add(new(ShardId.Cluster, "") { InitialVoters = clusterGroupVoters });
         }
 
         foreach (MappedShard shard in map)
@@ -60,7 +61,7 @@ internal sealed class RecoveryPlanner
         _keeper = _shards[newest.Keeper == ShardId.Cluster ? ShardId.Cluster : ShardId.First];
         _members = [.. _keeper.Nodes];
         foreach (SurvivingShard shard in _shards.Values) { shard.IsBeingCreated = IsBeingCreated(shard); }
-        foreach (ShardId shard in surveys.SelectMany(RebuiltBy)) { _shards[shard].IsBeingCreated = true; }
+        foreach (ShardId shard in surveys.SelectMany(RebuildableOn)) { _shards[shard].IsBeingCreated = true; }
 
         // A site is one of several full copies of a keyspace's data. A lost site must not start empty under its old id.
         // The keyspace continues on the other sites, and SiteRebuilds replaces the lost one.
@@ -114,7 +115,7 @@ internal sealed class RecoveryPlanner
         ImmutableArray<NodeId> alive = [.. givenUp.Intersect(answering).Union(leftOut).Except(recorded)];
         plan = plan with { GivenUp = [.. givenUp], StillAnswering = alive };
         if (Objection(plan, broken, recorded) is { } objection) { return plan with { Objection = objection }; }
-        if (_region is not null) { plan = Judge(plan, _region, recorded); }
+        if (_region is not null) { plan = CheckAtomicity(plan, _region, recorded); }
         return _request is null ? plan
             : plan.Gap is null || _request.AllowsPartial ? Next(plan)
             : plan with { Objection = $"{plan.Gap}; to take over anyway, run quorate recover --allow-partial" };
@@ -123,21 +124,21 @@ internal sealed class RecoveryPlanner
     // Checks that a takeover keeps transactions atomic. The check runs before the lost members are fenced. It runs
     // again before the first member drops its unapplied entries (seals), once no replica can apply more. It is skipped
     // in between, because members may be replaying their logs.
-    private RecoveryPlan Judge(RecoveryPlan plan, TakeoverRules region, SortedSet<NodeId> recorded)
+    private RecoveryPlan CheckAtomicity(RecoveryPlan plan, TakeoverRules region, SortedSet<NodeId> recorded)
     {
         NodeId[] added = [.. plan.GivenUp.Intersect(_members).Except(recorded)];
         bool isSealed = _surveys.Any(static survey => survey is { Standby: StandbyState.Sealed, Region: not null });
         if (added.Length == 0 && (isSealed || !region.IsAtRest)) { return plan with { KeepsTransactions = false }; }
-        string? doubt = added.Length > 0 && recorded.Overlaps(_members) && region.IsDivided
+        string? risk = added.Length > 0 && recorded.Overlaps(_members) && region.IsDivided
             ? $"{NamesOf(added)} was lost during the takeover"
-            : _shards.Values.Select(shard => region.DoubtAbout(shard) is { } why ? $"{NameOf(shard)} {why}" : null)
+            : _shards.Values.Select(shard => region.AtomicityRisk(shard) is { } why ? $"{NameOf(shard)} {why}" : null)
                 .FirstOrDefault(static why => why is not null);
         string? gap = plan.Shards.FirstOrDefault(static shard => shard.IsLost) is { } lost
             ? $"no surviving standby member holds {NameOf(_shards[lost.Shard])}"
-            : doubt is null ? null : $"transactions could be half applied, because {doubt}";
+            : risk is null ? null : $"transactions could be half applied, because {risk}";
         return region.IsDivided
             ? plan with { KeepsTransactions = gap is null, Gap = gap }
-            : plan with { KeepsTransactions = doubt is null };
+            : plan with { KeepsTransactions = risk is null };
     }
 
     private static string NameOf(SurvivingShard shard) =>
@@ -172,7 +173,7 @@ internal sealed class RecoveryPlanner
         shard.Mapped.InitialVoters.Any(voter => voter.Node == member && IsAwaited(shard, voter));
 
     // The child shards of splits for which no survivor has data, but whose rows this member still has in the parent.
-    private IEnumerable<ShardId> RebuiltBy(RecoverySurvey survey) =>
+    private IEnumerable<ShardId> RebuildableOn(RecoverySurvey survey) =>
         survey.Rebuildable.Where(shard => _isTakeover && _shards.GetValueOrDefault(shard) is { Best: null });
 
     private string? Objection(RecoveryPlan plan, SurvivingShard[] broken, SortedSet<NodeId> recorded)
@@ -233,7 +234,7 @@ internal sealed class RecoveryPlanner
                 .Select(survey => new RecoveryOrder(survey.Member)
                 {
                     Seals = true,
-                    RestsAt = isAtRest ? survey.Region!.RestsAt : 0,
+                    QuiescentStateHash = isAtRest ? survey.Region!.QuiescentStateHash : 0,
                     Survivors = survey.Region is null ? [] : plan.Survivors,
                 }),
         ];
@@ -242,7 +243,7 @@ internal sealed class RecoveryPlanner
             return plan with { Orders = [.. seals], Waiting = "the standby members drop incomplete transactions" };
         }
 
-        if ((RecoverRecords() ?? RecoverShards()) is { } waiting)
+        if ((RecoverKeeper() ?? RecoverShards()) is { } waiting)
         {
             return plan with { Orders = Orders(), Waiting = waiting };
         }
@@ -257,7 +258,7 @@ internal sealed class RecoveryPlanner
 
     // The keeper is recovered first. The plan for the other shards depends on the map, which is final only once the
     // keeper has applied its whole log.
-    private string? RecoverRecords()
+    private string? RecoverKeeper()
     {
         SurvivingShard? cluster = _shards.GetValueOrDefault(ShardId.Cluster);
         bool isMoving = cluster is not null && (cluster != _keeper || cluster.IsBeingCreated);
@@ -274,7 +275,7 @@ internal sealed class RecoveryPlanner
         {
             bool isDone = shard.Best is null && !shard.IsBeingCreated
                 ? _request is not { StartsEmpty: true } || StartEmpty(shard)
-                : IsMapped(shard) && IsRecovered(shard);
+                : MatchesMap(shard) && IsRecovered(shard);
             if (!isDone) { left++; }
         }
 
@@ -302,7 +303,7 @@ internal sealed class RecoveryPlanner
 
     // The map and the shard may each have lost entries that the other one reflects. Returns true if they agree.
     // Otherwise it orders a correction of the map.
-    private bool IsMapped(SurvivingShard shard)
+    private bool MatchesMap(SurvivingShard shard)
     {
         ImmutableArray<Placement> wanted = shard.Mapped.Wanted;
         if (wanted.IsEmpty || shard.IsBeingCreated || shard.IsForcing) { return true; }
@@ -323,10 +324,10 @@ internal sealed class RecoveryPlanner
                 .Select(static voter => new Placement(voter.Replica, voter.Node, ReplicaPart.Voter)));
         }
 
-        return IsMapped(shard, changes, isAhead: !shard.HasQuorum && shard.Mapped.MembersAt > shard.Best!.Last.Index);
+        return MatchesMap(shard, changes, isAhead: !shard.HasQuorum && shard.Mapped.MembersAt > shard.Best!.Last.Index);
     }
 
-    private bool IsMapped(SurvivingShard shard, IEnumerable<Placement> changes, bool isAhead)
+    private bool MatchesMap(SurvivingShard shard, IEnumerable<Placement> changes, bool isAhead)
     {
         ImmutableArray<Placement> replicas = [.. changes.Where(change => _members.Contains(change.Node))];
         if (replicas.IsEmpty && !isAhead) { return true; }
@@ -356,7 +357,7 @@ internal sealed class RecoveryPlanner
             wanted.Node == host && wanted.Part != ReplicaPart.None && (empty is null || wanted.Replica == empty.Id));
         IEnumerable<Placement> changes = RemovedYetWanted(shard);
         if (!isWanted) { changes = changes.Append(new(empty?.Id ?? ReplicaId.None, host, ReplicaPart.Voter)); }
-        if (IsMapped(shard, changes, isAhead: shard.Mapped.MembersAt > LogIndex.Zero) && empty is not null)
+        if (MatchesMap(shard, changes, isAhead: shard.Mapped.MembersAt > LogIndex.Zero) && empty is not null)
         {
             Force(shard, [empty], [empty.Place]);
         }
@@ -372,7 +373,7 @@ internal sealed class RecoveryPlanner
             Waive = [.. _waivers.Where(step => step.Member == member).Select(static step => step.Shard)],
             Elections = [.. _elections.Where(step => step.Member == member).Select(static step => step.Election)],
             Reinstate = member == leader ? [.. _reinstated] : [],
-            Rebuild = [.. _surveys.Where(survey => survey.Member == member).SelectMany(RebuiltBy)],
+            Rebuild = [.. _surveys.Where(survey => survey.Member == member).SelectMany(RebuildableOn)],
         });
         return
         [

@@ -26,7 +26,7 @@ public sealed record RecoverySurvey(NodeId Member)
     internal ReplicaId NextReplica { get; init; }
 
     /// <summary>The initial voters of the cluster group; empty if it knows of no such group.</summary>
-    internal ImmutableArray<ReplicaPlace> Heirs { get; init; } = [];
+    internal ImmutableArray<ReplicaPlace> ClusterGroupVoters { get; init; } = [];
 
     /// <summary>All shards that its map lists, without the cluster group.</summary>
     internal ImmutableArray<MappedShard> Map { get; init; } = [];
@@ -71,7 +71,7 @@ public sealed record RecoverySurvey(NodeId Member)
             Keeper = map.Keeper,
             MapApplied = node.FindAny(map.Keeper)?.Applied ?? LogIndex.Zero,
             NextReplica = map.Placements?.Next ?? ReplicaId.None,
-            Heirs = node.FindAny(ShardId.First)?.ClusterRecords.Heirs ?? [],
+            ClusterGroupVoters = node.FindAny(ShardId.First)?.ClusterRecords.ClusterGroupVoters ?? [],
             Map = [.. shards.Union(map.Keyspaces.Shards).Select(shard => MappedShard.Of(map, shard))],
             Replicas = [.. replicas.Select(replica => node.Standby.WithFreshness(replica.Recovery.Survey()))],
         };

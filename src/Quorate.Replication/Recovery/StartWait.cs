@@ -60,9 +60,9 @@ internal sealed class StartWait(NodeCore node)
         // A leader has ended its own wait, so a restart into a running cluster takes one round trip.
         bool hasLeader = node.Find(node.Map.Keeper) is { Leader.IsNone: false };
         if (node.IsStopping || (_unheard.Count > 0 && !hasLeader && node.Now < node.Config.StartWaitTicks)) { return; }
-        bool isInDoubt = !hasLeader && node.TakeoverWait.IsPending;
-        bool isOverdue = isInDoubt && node.Now >= node.Config.StartWaitTicks;
-        if (isInDoubt && isOverdue == node.View.AwaitsStandby) { return; }
-        node.Publish(node.View with { IsHeldBack = isInDoubt, AwaitsStandby = isOverdue });
+        bool mayBeTakenOver = !hasLeader && node.TakeoverWait.IsPending;
+        bool isOverdue = mayBeTakenOver && node.Now >= node.Config.StartWaitTicks;
+        if (mayBeTakenOver && isOverdue == node.View.AwaitsStandby) { return; }
+        node.Publish(node.View with { IsHeldBack = mayBeTakenOver, AwaitsStandby = isOverdue });
     }
 }

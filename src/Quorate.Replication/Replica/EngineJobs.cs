@@ -36,7 +36,7 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
             // To choose a compaction, the engine reads the data that its filter needs. The exception is handled here,
             // because in most callers it would stop the node.
             Postpone();
-            MetDamage(damage);
+            HandleDamage(damage);
         }
         catch (DiskException refusal) when (FileJob.IsSurvivable(refusal))
         {
@@ -61,7 +61,7 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
     private void Postpone() => _retryTick = loop.Now + loop.Config.Raft.ElectionTicks;
 
     // A member without peers cannot be repaired, so it keeps serving what it can read.
-    private void MetDamage(CorruptFileException damage)
+    private void HandleDamage(CorruptFileException damage)
     {
         bool isAvoided = replica.Engine.TryAvoid(damage);
         if (loop.View.HasPeers)
@@ -107,7 +107,7 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
         Postpone();
         if (failure is CorruptFileException damage)
         {
-            MetDamage(damage);
+            HandleDamage(damage);
             return;
         }
 

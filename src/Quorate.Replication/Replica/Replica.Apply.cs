@@ -365,7 +365,7 @@ internal sealed partial class Replica
         _proposals.CompleteFromSnapshot();
         _reads.Serve();
         _loop.Host.Published(Shard);
-        Splits.OfferHalf();
+        Splits.OfferChildState();
         _loop.Report(Shard, "snapshot-installed", $"index={snapshot.Position.Index} term={snapshot.Position.Term}");
     }
 }

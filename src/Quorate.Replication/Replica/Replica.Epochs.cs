@@ -17,7 +17,7 @@ internal sealed partial class Replica
     public void BeginEpoch(long now, long after = 0)
     {
         _machine.Finish(_engine);
-        if (Splits.IsOpen) { ShardHalf.KeepEpoch(_engine); }
+        if (Splits.IsOpen) { SplitChildState.KeepEpoch(_engine); }
         HistoryEpoch.Read(_engine).Next(now, _clock.Applied, HistoryEpoch.ReadDue(_engine) ?? after).Write(_engine);
         _isEpochDue = false;
         _restore.OpenMachine();

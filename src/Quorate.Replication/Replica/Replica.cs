@@ -13,7 +13,7 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed partial class Replica
 {
-    private const int ReclaimAtPart = 8;
+    private const int ReclaimDivisor = 8;
     private const int AdaptTicks = 10;
     private const int KeptBytes = 256; // What each buffer keeps when it releases its memory.
 
@@ -739,7 +739,7 @@ internal sealed partial class Replica
     private void ReclaimIfWorthIt()
     {
         long forgotten = _machine.Forgotten - _forgottenBefore;
-        if (forgotten > 0 && forgotten * ReclaimAtPart >= _engine.Records) { Reclaim(); }
+        if (forgotten > 0 && forgotten * ReclaimDivisor >= _engine.Records) { Reclaim(); }
     }
 
     /// <summary>Releases the log entries that a finished flush has made redundant.</summary>
@@ -754,7 +754,7 @@ internal sealed partial class Replica
         Log.Open.Records.AddRelease(Shard, _engine.Flushed);
         CompactLog();
         FlushForLog();
-        Splits.OfferHalf();
+        Splits.OfferChildState();
         if (!IsAsleep) { MarkDirty(); }
     }
 

@@ -9,8 +9,8 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine machine, LogRetention log)
 {
-    private const int ShortagePart = 5;
-    private const long RestingBytes = 64 * 1024; // A shard that applies less between two garbage checks is idle.
+    private const int ShortageDivisor = 5;
+    private const long IdleBytes = 64 * 1024; // A shard that applies less between two garbage checks is idle.
 
     private long _checkedTick;
     private long _appliedBytes;
@@ -20,7 +20,7 @@ internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine
 
     /// <summary>True if the next check for garbage is due within this number of ticks.</summary>
     public bool IsDueWithin(int ticks) =>
-        loop.Age + ticks - _checkedTick >= loop.Config.GarbageTicks / (IsShortOfSpace ? ShortagePart : 1);
+        loop.Age + ticks - _checkedTick >= loop.Config.GarbageTicks / (IsShortOfSpace ? ShortageDivisor : 1);
 
     /// <summary>Runs in each tick of the replica, and once per election timeout while the replica sleeps.</summary>
     /// <returns>True if the engine may have jobs now.</returns>
@@ -33,7 +33,7 @@ internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine
         engine.LookForGarbage(hasForgotten: machine.Forgotten != _forgotten, IsShortOfSpace);
 
         // The memtable of an idle shard never fills, and only a flush frees the log.
-        bool isAtRest = replica.AppliedBytes - _appliedBytes < RestingBytes;
+        bool isAtRest = replica.AppliedBytes - _appliedBytes < IdleBytes;
         if (isAtRest && log.IsWorthFlush(engine.Flushed.Index)) { replica.RequestFlush(); }
         (_checkedTick, _forgotten, _appliedBytes) = (loop.Age, machine.Forgotten, replica.AppliedBytes);
         return true; // This also deletes the files that readers have released meanwhile.

@@ -25,7 +25,7 @@ internal sealed class GrowthReconciler(NodeCore node)
         if (!ReferenceEquals(_seen, node.Map))
         {
             _seen = node.Map;
-            _growing = [.. node.Keyspaces.All.Where(one => one.WantedShards > 0 || LacksMembers(one))];
+            _growing = [.. node.Keyspaces.All.Where(one => one.WantedShards > 0 || NeedsAllMembers(one))];
         }
 
         if (_growing.Length + _converting.Count > 0) { node.Control(Advance); }
@@ -33,7 +33,7 @@ internal sealed class GrowthReconciler(NodeCore node)
 
     // True if the first shard of a sharded keyspace has yet to be placed on all members. It keeps the replication
     // factor of the unsharded keyspace for as long as it has all the data.
-    private bool LacksMembers(Keyspace keyspace) =>
+    private bool NeedsAllMembers(Keyspace keyspace) =>
         keyspace.DataRole.HasSlots && node.Map.Placements?.Find(keyspace.Shard) is { Copies: > 0 };
 
     private void Advance()
@@ -53,7 +53,7 @@ internal sealed class GrowthReconciler(NodeCore node)
 
     private GrowthStep? NextStep(Keyspace keyspace, Replica first, ISplitMachine machine, PlacementTable table)
     {
-        if (LacksMembers(keyspace)) { return HasShrunk(first) ? GrowthStep.PlaceEverywhere : null; }
+        if (NeedsAllMembers(keyspace)) { return HasShrunk(first) ? GrowthStep.PlaceEverywhere : null; }
         if (keyspace.Shards.Count() >= keyspace.WantedShards) { return GrowthStep.Advance; }
         if (first.Splits.IsIndivisible) { return GrowthStep.Abandon; }
         bool mayContinue = node.Placements() is not { } report || GrowthRules.Obstacle(report, keyspace) is null;

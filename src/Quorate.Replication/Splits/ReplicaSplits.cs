@@ -75,23 +75,26 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     public bool HasRowsOf(ShardId child) => LastChild.Value < child.Value || HasSplitOff(child);
 
     /// <summary>True if the replica can supply the child's half, now or once it has reached the split.</summary>
-    public bool MayGiveHalfOf(ShardId child) => !replica.KnowsNoMembers && !replica.IsHalted && HasRowsOf(child);
+    public bool CanSupplyRowsOf(ShardId child) => !replica.KnowsNoMembers && !replica.IsHalted && HasRowsOf(child);
 
     /// <summary>True if the flushed files have all the data with which a replica of the child starts.</summary>
-    public bool HasHalfOf(ShardId child) => OpenSplitInto(child) is { } split && Engine.Flushed.Index >= split.At.Index
+    public bool HasFlushedRowsOf(ShardId child) =>
+        OpenSplitInto(child) is { } split && Engine.Flushed.Index >= split.At.Index
         && replica is { IsBlank: false, IsHalted: false, IsTombstoned: false };
 
     /// <summary>Opens the initial state of the child's replica on this node; null if it is not flushed yet.</summary>
-    public ShardHalf? OpenHalf(ShardId child) =>
-        HasHalfOf(child) ? new(_last!, Engine.OpenCheckpoint(), Engine.OpenReadView(), replica.AppliedLevel) : null;
+    public SplitChildState? OpenChildState(ShardId child) =>
+        HasFlushedRowsOf(child)
+            ? new(_last!, Engine.OpenCheckpoint(), Engine.OpenReadView(), replica.AppliedLevel)
+            : null;
 
     /// <summary>
     /// Tells the node to create the child's replica if its rows are flushed, or else requests that flush.
     /// </summary>
-    public void OfferHalf()
+    public void OfferChildState()
     {
         if (_last is not { IsOpen: true } split) { return; }
-        if (HasHalfOf(split.Child)) { loop.Reconsider(split.Child); }
+        if (HasFlushedRowsOf(split.Child)) { loop.Reconsider(split.Child); }
         else if (Engine.Flushed.Index < split.At.Index) { replica.RequestFlush(); }
     }
 

@@ -47,7 +47,7 @@ internal sealed class SplitReconciler(NodeCore node)
 
     // After a forced recovery, the map may be behind the parent, and then ignores a report of Done. A member sends one
     // report at a time, so repeating that one would starve the child's reports.
-    private bool IsEarly(GroupSplit split, SplitStage reached) =>
+    private bool IsAheadOfMap(GroupSplit split, SplitStage reached) =>
         reached == SplitStage.Done && split.Stage < SplitStage.Held && !node.GivenUpMembers.IsEmpty
         && node.Find(split.Child.Shard)?.Role == Role.Leader;
 
@@ -65,7 +65,7 @@ internal sealed class SplitReconciler(NodeCore node)
         {
             Replica? parent = node.Find(split.Parent);
             if (parent is not null && MayContinue(parent, split) && parent.Splits.Advance(split) is { } reached
-                && split.Stage != SplitStage.Done && !IsEarly(split, reached))
+                && split.Stage != SplitStage.Done && !IsAheadOfMap(split, reached))
             {
                 ReportStage(split, reached);
             }

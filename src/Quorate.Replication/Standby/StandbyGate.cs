@@ -19,7 +19,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     private const int SplitTimeouts = 10;
 
     // The number of entries that share a round trip to the other members.
-    private const int AskedEntries = 64;
+    private const int EntriesPerQuery = 64;
 
     private readonly RemoteFacts _remote = new(loop, replica);
 
@@ -45,7 +45,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// <summary>
     /// The last entry that was applied without the dependency check, for example as part of a snapshot.
     /// </summary>
-    public LogIndex Ungated => replica.Applied > _gated.Last ? replica.Applied : _gated.Skipped;
+    public LogIndex LastUnchecked => replica.Applied > _gated.Last ? replica.Applied : _gated.Skipped;
 
     /// <summary>
     /// True if the replica applied entries before the gate was on, and their commit index is not on disk yet. A restart
@@ -89,7 +89,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// </summary>
     public bool IsAtRest => !replica.IsUnfinished && !raft.HasReady && replica.ReceivingJobs == 0
         && (!committed.TryPeek(out LogEntry next) || next.Index > Chunks?.Limit
-            || (IsOn && next.Index <= _saved && !IsInTurn(next)));
+            || (IsOn && next.Index <= _saved && !AreDependenciesMet(next)));
 
     private long Timeout => (long)loop.Config.Raft.ElectionTicks * loop.Config.TickMilliseconds;
 
@@ -130,7 +130,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     public bool Admits(in LogEntry entry)
     {
         if (entry.Index <= _admitted) { return true; }
-        if (IsOn && !(IsSaved(entry) && Follows(entry)))
+        if (IsOn && !(IsSaved(entry) && CheckDependencies(entry)))
         {
             IsClosed = true;
             return false;
@@ -173,7 +173,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// <summary>
     /// Marks the initial state of a split's child as checked, because its entries passed the parent's gate.
     /// </summary>
-    public void BeginWithHalf() => _gated = (replica.Applied, LogIndex.Zero);
+    public void MarkCheckedByParent() => _gated = (replica.Applied, LogIndex.Zero);
 
     /// <summary>Records that enough other members have applied the step in question.</summary>
     public void Confirm(FactQuestion question)
@@ -307,9 +307,9 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         });
     }
 
-    private bool Follows(in LogEntry entry)
+    private bool CheckDependencies(in LogEntry entry)
     {
-        if (IsInTurn(entry)) { return true; }
+        if (AreDependenciesMet(entry)) { return true; }
         if (entry.Index > _wait.Through) { _wait = (_newest, loop.Milliseconds); }
         if (Awaited is not { } question) { loop.AwaitOthers(replica.Shard); }
         else if (!_remote.IsAsked(question)) { AskAhead(entry.Index, question); }
@@ -320,32 +320,34 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     {
         _remote.Entry = next;
         _remote.Shows(first.Shard, first.Fact);
-        foreach (LogEntry entry in committed.Take(AskedEntries).Where(static one => one.Kind == EntryKind.Command))
+        foreach (LogEntry entry in committed.Take(EntriesPerQuery).Where(static one => one.Kind == EntryKind.Command))
         {
             _remote.Entry = entry.Index;
             var reader = new EntryPayload.Reader(entry.Payload.Span);
             while (reader.TryNext(out _, out _, out _, out ReadOnlySpan<byte> command))
             {
-                if (!HostCommand.Is(command)) { IsStepInTurn(command, _remote); }
+                if (!HostCommand.Is(command)) { AreStepDependenciesMet(command, _remote); }
             }
         }
 
         _remote.Send();
     }
 
-    private bool IsStepInTurn(ReadOnlySpan<byte> command, IOtherShards others) =>
+    private bool AreStepDependenciesMet(ReadOnlySpan<byte> command, IOtherShards others) =>
         replica.Machine.IsInTurn(command, others)
         && replica.Machine.Transactions?.IsInTurn(command, replica.Engine, others) != false;
 
-    private bool IsInTurn(in LogEntry entry)
+    private bool AreDependenciesMet(in LogEntry entry)
     {
         Awaited = null;
         if (entry.Kind != EntryKind.Command || entry.Index <= _admitted) { return true; }
         var reader = new EntryPayload.Reader(entry.Payload.Span);
         while (reader.TryNext(out _, out _, out _, out ReadOnlySpan<byte> command))
         {
-            bool isInTurn = HostCommand.Is(command) ? IsSplitInTurn(command, entry.Index) : IsStepInTurn(command, this);
-            if (!isInTurn) { return false; }
+            bool areMet = HostCommand.Is(command)
+                ? AreSplitDependenciesMet(command, entry.Index)
+                : AreStepDependenciesMet(command, this);
+            if (!areMet) { return false; }
         }
 
         return true;
@@ -353,14 +355,15 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
 
     // A split must be applied in this order: the map begins it, the parent splits, this member creates the child's
     // replica, and then the later stages follow.
-    private bool IsSplitInTurn(ReadOnlySpan<byte> command, LogIndex index)
+    private bool AreSplitDependenciesMet(ReadOnlySpan<byte> command, LogIndex index)
     {
         if (HostCommand.ReadSplitReport(command) is { Stage: not SplitStage.Refused } reported)
         {
             // The check below needs the published map to include all earlier entries. They are published when this
             // batch ends.
             if (index > replica.Applied.Next) { return false; }
-            if (loop.Keyspaces.Find(reported.Child)?.SplitInto(reported.Child) is not { } split || !Lacks(reported.Child))
+            if (loop.Keyspaces.Find(reported.Child)?.SplitInto(reported.Child) is not { } split
+                || !LacksDataOf(reported.Child))
             {
                 return true;
             }
@@ -379,12 +382,12 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         {
             { Kind: SplitStepKind.Split } step => loop.Keyspaces.Next.Value > step.Child.Value,
             { Kind: SplitStepKind.Trim } step => !replica.Splits.HasSplitOff(step.Child)
-                || (HasSlotsOf(step.Child) && !Lacks(step.Child)),
+                || (HasSlotsOf(step.Child) && !LacksDataOf(step.Child)),
             _ => true,
         };
     }
 
-    private bool Lacks(ShardId child) => loop.Map.Wants(loop.Config.Node, child)
+    private bool LacksDataOf(ShardId child) => loop.Map.Wants(loop.Config.Node, child)
         ? loop.Peek(child) is not { KnowsNoMembers: false }
         : _remote.Covers(child) && !Shows(child, new(LogIndex.Zero));
 

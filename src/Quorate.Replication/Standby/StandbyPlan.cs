@@ -43,7 +43,8 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
         Dictionary<ShardId, HeldShard> sizes = nodes.SelectMany(static member => member.Load?.Shards ?? [])
             .OrderByDescending(static held => held.Bytes).DistinctBy(static held => held.Shard)
             .ToDictionary(static held => held.Shard);
-        ImmutableArray<NodeFacts> members = [.. _layout.Members.Select(one => AsFull(_members[one], shards, sizes))];
+        ImmutableArray<NodeFacts> members =
+            [.. _layout.Members.Select(one => AsFullMember(_members[one], shards, sizes))];
         PlacementTable region = shards.Aggregate(PlacementTable.Empty, static (all, one) => all.With(one));
         var draft = new PlanDraft(region, members, limits);
 
@@ -52,7 +53,7 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
         IEnumerable<PlacementStep> drops =
             from shard in shards.Where(shard => HasSurplus(shard) && MayChange(shard.Shard))
             from holder in PlanDraft.HoldersOf(shard)
-            where (IsStuck(holder) || draft.PercentOf(holder) > limits.FullPercent) && MayDrop(shard, holder)
+            where (IsLostOrFull(holder) || draft.PercentOf(holder) > limits.FullPercent) && MayDrop(shard, holder)
             select new PlacementStep(
                 PlacementReason.Surplus, shard.Shard, shard.WantedAt, NodeId.None, holder, draft.SizeOf(shard));
         List<PlacementStep> steps = [.. drops];
@@ -65,21 +66,21 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
                 if (MayDrop(shard, step.From)) { steps.Add(step); }
             }
             else if (StageOf(shard, step.From) == CopyStage.Empty) { steps.Add(step); }
-            else if (step.Reason != PlacementReason.FullDisk || IsStuck(step.From)
+            else if (step.Reason != PlacementReason.FullDisk || IsLostOrFull(step.From)
                 || !shards.Any(other => HasSurplus(other) && other.On(step.From) is not null))
             {
                 steps.Add(step with { From = NodeId.None });
             }
         }
 
-        if (steps.Count == 0 && !shards.Any(HasSurplus)) { steps.AddRange(Unburden(draft).Take(1)); }
+        if (steps.Count == 0 && !shards.Any(HasSurplus)) { steps.AddRange(RelieveMembersWithAllShards(draft).Take(1)); }
         return [.. steps.DistinctBy(static step => step.Shard).Take(limits.MaxSteps)];
     }
 
     // Moves a replica off a member that holds every shard. The general planner tolerates an imbalance of two replicas,
     // so with few shards all would stay on the first members. The target remains less loaded than the source, so
     // dropping the surplus replica does not undo the move.
-    private static IEnumerable<PlacementStep> Unburden(PlanDraft draft) =>
+    private static IEnumerable<PlacementStep> RelieveMembersWithAllShards(PlanDraft draft) =>
         from giver in draft.Nodes.Select(static member => member.Node)
         where draft.Shards.All(shard => shard.On(giver) is not null)
         from label in draft.Labels
@@ -95,7 +96,8 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
 
     // Presents a standby member to the planner as a full member. Its replicas count with their final size, even while
     // they are being copied.
-    private static NodeFacts AsFull(NodeFacts member, ShardPlacements[] shards, Dictionary<ShardId, HeldShard> sizes)
+    private static NodeFacts AsFullMember(
+        NodeFacts member, ShardPlacements[] shards, Dictionary<ShardId, HeldShard> sizes)
     {
         member = member with { IsVoter = true, Traits = member.Traits with { Standby = StandbyRole.None } };
         if (member.Load is not { } load) { return member; }
@@ -119,10 +121,10 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
         ImmutableArray<Placement> wanted =
             [.. _layout.HoldersOf(shard.Shard).Select(one => shard.On(one)!.Value with { Part = ReplicaPart.Voter })];
         int factor = _layout.FactorOf(shard.Shard);
-        bool isCopying = wanted.Length != factor && wanted is [_, .., var newest] && !IsStuck(newest.Node)
+        bool isCopying = wanted.Length != factor && wanted is [_, .., var newest] && !IsLostOrFull(newest.Node)
             && StageOf(shard, newest.Node) < CopyStage.Filled;
         bool waits = !MayChange(shard.Shard) || (wanted.Length > factor
-            && wanted.Any(one => !IsStuck(one.Node) && StageOf(shard, one.Node) != CopyStage.Current));
+            && wanted.Any(one => !IsLostOrFull(one.Node) && StageOf(shard, one.Node) != CopyStage.Current));
         return shard with
         {
             Wanted = wanted,
@@ -141,11 +143,11 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
     {
         NodeId[] others = [.. PlanDraft.HoldersOf(shard).Where(other => other != holder)];
         return others.Count(other => StageOf(shard, other) == CopyStage.Current) >= shard.Copies
-            || (IsStuck(holder) && others.Length >= shard.Copies && others.Any(other => !IsStuck(other))
-                && others.All(other => IsStuck(other) || StageOf(shard, other) >= CopyStage.Filled));
+            || (IsLostOrFull(holder) && others.Length >= shard.Copies && others.Any(other => !IsLostOrFull(other))
+                && others.All(other => IsLostOrFull(other) || StageOf(shard, other) >= CopyStage.Filled));
     }
 
-    private bool IsStuck(NodeId member) => _members[member] is { IsLost: true } or { RefusesWrites: true };
+    private bool IsLostOrFull(NodeId member) => _members[member] is { IsLost: true } or { RefusesWrites: true };
 
     // Only a report about the current version of the shard's placement can justify a drop.
     private CopyStage StageOf(ShardPlacements shard, NodeId member) =>

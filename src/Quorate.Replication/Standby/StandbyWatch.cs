@@ -58,8 +58,9 @@ internal sealed class StandbyWatch(NodeCore node)
 
     private long IdleTime => Math.Clamp(IdleMilliseconds, MinIdleTimeouts * Timeout, MaxIdleTimeouts * Timeout);
 
-    private ShardId[] Halves =>
-        [.. Replicas.Where(one => !IsUnfit(one) && one.Splits.IsOpen).Select(static one => one.Splits.LastChild)];
+    private ShardId[] UntrimmedChildren =>
+        [.. Replicas.Where(one => !IsHaltedOrVoting(one) && one.Splits.IsOpen)
+            .Select(static one => one.Splits.LastChild)];
 
     private NodeId Self => node.Config.Node;
 
@@ -98,7 +99,7 @@ internal sealed class StandbyWatch(NodeCore node)
 
     /// <summary>The state to report to a recovery. It needs a control turn (all data loops paused).</summary>
     public StandbyState Survey() =>
-        _file.State == StandbyState.Consistent && (_file.Generations != Generations() || Replicas.Any(IsUnfit))
+        _file.State == StandbyState.Consistent && (_file.Generations != Generations() || Replicas.Any(IsHaltedOrVoting))
             ? StandbyState.CatchingUp
             : _file.State;
 
@@ -109,11 +110,11 @@ internal sealed class StandbyWatch(NodeCore node)
     public RegionSurvey? SurveyRegion()
     {
         if (!Spreads || _file.State == StandbyState.None) { return null; }
-        ulong restsAt = node.View.IsSealing ? RestsAt() : 0;
+        ulong quiescentStateHash = node.View.IsSealing ? QuiescentStateHash() : 0;
         return new(
             [.. Shards.Union(node.Shards).Select(Describe)],
             [.. node.Map.Members.Select(static member => member.Node).Except(Layout.Members)],
-            Shards.Any(shard => Layout.HoldersOf(shard).Count < Layout.Members.Count), restsAt);
+            Shards.Any(shard => Layout.HoldersOf(shard).Count < Layout.Members.Count), quiescentStateHash);
     }
 
     /// <summary>Sends the progress of each replica to all members, for the planner. It needs a control turn.</summary>
@@ -144,19 +145,20 @@ internal sealed class StandbyWatch(NodeCore node)
     }
 
     /// <summary>Drops all unapplied entries, unless some can still be applied. It needs a control turn.</summary>
-    /// <param name="restsAt">
-    /// The <see cref="RegionSurvey.RestsAt"/> that the planner saw when no survivor could apply more; otherwise 0.
+    /// <param name="quiescentStateHash">
+    /// The <see cref="RegionSurvey.QuiescentStateHash"/> that the planner saw when no survivor could apply more;
+    /// otherwise 0.
     /// </param>
     /// <param name="survivors">The members that take over.</param>
-    public void Seal(ulong restsAt, IReadOnlyList<NodeId> survivors)
+    public void Seal(ulong quiescentStateHash, IReadOnlyList<NodeId> survivors)
     {
         Questions.Survivors = survivors;
         if (_file.State is StandbyState.None or StandbyState.Sealed || _rewinding > 0 || !ListsGivenUp()) { return; }
         if (Spreads && !node.View.IsSealing) { node.Publish(node.View with { IsSealing = true }); }
-        ulong own = RestsAt();
-        foreach (ShardId child in Halves) { node.Reconciler.Rebuild(child); }
-        if (own == 0 || (Spreads && own != restsAt)) { return; }
-        Replica[] replicas = [.. Replicas.Where(replica => !IsUnfit(replica))];
+        ulong own = QuiescentStateHash();
+        foreach (ShardId child in UntrimmedChildren) { node.Reconciler.Rebuild(child); }
+        if (own == 0 || (Spreads && own != quiescentStateHash)) { return; }
+        Replica[] replicas = [.. Replicas.Where(replica => !IsHaltedOrVoting(replica))];
         _rewinding = replicas.Length + 1;
         foreach (Replica replica in replicas) { replica.Gate.Rewind(() => replica.Loop.Note(Rewound)); }
         Rewound();
@@ -165,15 +167,17 @@ internal sealed class StandbyWatch(NodeCore node)
     private static ulong GenerationOf(Replica replica) =>
         PlanDraft.TieBreaker(replica.Shard, new(unchecked((replica.Id.Value << 20) + (ulong)replica.Generation)));
 
-    private static string MarkOf(Replica replica) => GenerationOf(replica).ToString("x", CultureInfo.InvariantCulture);
+    private static string GenerationTextOf(Replica replica) =>
+        GenerationOf(replica).ToString("x", CultureInfo.InvariantCulture);
 
-    private bool IsVerified(Replica replica) => _verified.Contains(MarkOf(replica)) && !IsUnfit(replica);
+    private bool IsVerified(Replica replica) =>
+        _verified.Contains(GenerationTextOf(replica)) && !IsHaltedOrVoting(replica);
 
-    private ulong RestsAt()
+    private ulong QuiescentStateHash()
     {
-        bool awaitsHalf = _file.State != StandbyState.Sealed && Halves.Any(
+        bool awaitsChild = _file.State != StandbyState.Sealed && UntrimmedChildren.Any(
             child => (node.Map.Wants(Self, child) && !node.Has(child)) || node.Reconciler.CanRebuild(child));
-        return awaitsHalf || !Replicas.All(replica => IsUnfit(replica) || replica.Gate.IsAtRest)
+        return awaitsChild || !Replicas.All(replica => IsHaltedOrVoting(replica) || replica.Gate.IsAtRest)
             ? 0
             : Replicas.Aggregate(1UL, static (sum, replica) => unchecked(sum + replica.Applied.Value));
     }
@@ -185,11 +189,11 @@ internal sealed class StandbyWatch(NodeCore node)
         {
             Applied = replica.Applied,
             IsVerified = IsVerified(replica),
-            Ungated = IsUnfit(replica) ? replica.Status().LastIndex
+            LastUnchecked = IsHaltedOrVoting(replica) ? replica.Status().LastIndex
                 : IsVerified(replica) ? LogIndex.Zero
-                : replica.Gate.Ungated,
+                : replica.Gate.LastUnchecked,
             Learners = [.. replica.Membership.Learners.Select(id => new ReplicaPlace(id, replica.PlaceOf(id)))],
-            Awaited = replica.Gate.Awaited is { } question && !IsUnfit(replica)
+            Awaited = replica.Gate.Awaited is { } question && !IsHaltedOrVoting(replica)
                 ? (question.Shard, Questions.DeniedAt(question))
                 : default,
         };
@@ -218,7 +222,7 @@ internal sealed class StandbyWatch(NodeCore node)
 
     // True if the replica cannot be sealed or verified: it is halted, or its shard still has voters in this region
     // shortly after a planned switchover.
-    private bool IsUnfit(Replica replica) =>
+    private bool IsHaltedOrVoting(Replica replica) =>
         replica.IsHalted || replica.IsVoter || replica.Members.NodesOfVoters.Any(node.Map.IsStandby);
 
     private bool ListsGivenUp() => node.Map.Members.Any(member => node.GivenUpMembers.Contains(member.Node));
@@ -226,13 +230,17 @@ internal sealed class StandbyWatch(NodeCore node)
     private bool HasBegunSplit() =>
         node.Keyspaces.All.Any(static keyspace => keyspace.Splitting is { Stage: SplitStage.Begun });
 
-    private bool Is(ReplicaPart part) => node.Map.Members.Any(member => member.Node == Self && member.Part == part);
+    private bool HasClusterRole(ReplicaPart part) =>
+        node.Map.Members.Any(member => member.Node == Self && member.Part == part);
 
     // The region is switched to distributing shards before this member registers, so that it is not assigned every
     // shard.
     private void Enroll()
     {
-        if (_isEnrolling || node.Level < FeatureLevel.StandbyMembers || !Is(ReplicaPart.Learner)) { return; }
+        if (_isEnrolling || node.Level < FeatureLevel.StandbyMembers || !HasClusterRole(ReplicaPart.Learner))
+        {
+            return;
+        }
         bool begins = !Spreads && node.Level >= FeatureLevel.FifthRelease && node.Config.Placement!.SpreadsStandby;
         if (!begins && node.Map.IsStandby(Self)) { return; }
         _isEnrolling = true;
@@ -248,7 +256,7 @@ internal sealed class StandbyWatch(NodeCore node)
             // otherwise count the child of an unfinished split as lost.
             if (_file.State == StandbyState.Sealed && (ListsGivenUp() || HasBegunSplit())) { return; }
             bool isLeftOut = _file.State == StandbyState.Sealed && keeper.Peers.HearsLeader;
-            if (Is(ReplicaPart.Voter)) { Record(default); }
+            if (HasClusterRole(ReplicaPart.Voter)) { Record(default); }
             else if (_file.State == StandbyState.None || isLeftOut) { Record(new(StandbyState.CatchingUp)); }
         }
 
@@ -301,10 +309,10 @@ internal sealed class StandbyWatch(NodeCore node)
     {
         var consistent = new StandbyFile(StandbyState.Consistent, Generations())
         {
-            Verified = Spreads ? string.Join(' ', Gated.Select(MarkOf)) : "",
+            Verified = Spreads ? string.Join(' ', Gated.Select(GenerationTextOf)) : "",
         };
         if (_file == consistent) { return true; }
-        bool isSame = _verifying.Generations == consistent.Generations && !Replicas.Any(IsUnfit);
+        bool isSame = _verifying.Generations == consistent.Generations && !Replicas.Any(IsHaltedOrVoting);
         _verifying = (consistent.Generations, isSame ? _verifying.Since ?? node.Milliseconds : null);
         if (!isSame) { _confirmed.Clear(); }
         if (Gated.Any(static one => one.Gate.HasUnsavedCommit)) { return false; }

@@ -22,7 +22,7 @@ internal sealed record RegionShard(ShardId Shard, int Replicas)
     /// is zero if there is none, or if the replica is verified. A replica that is halted, or whose shard has voters in
     /// the standby region, reports its last log index.
     /// </summary>
-    public LogIndex Ungated { get; init; }
+    public LogIndex LastUnchecked { get; init; }
 
     /// <summary>The learners of the shard as of <see cref="Applied"/>.</summary>
     public ImmutableArray<ReplicaPlace> Learners { get; init; } = [];
@@ -40,12 +40,12 @@ internal sealed record RegionShard(ShardId Shard, int Replicas)
 /// <param name="Shards">All shards that its map lists, or that it holds.</param>
 /// <param name="FullMembers">The members outside the standby region, according to its map.</param>
 /// <param name="IsDivided">True if some standby member is assigned only some of the shards.</param>
-/// <param name="RestsAt">
+/// <param name="QuiescentStateHash">
 /// A checksum of its replicas' applied indexes. It is 0 before a takeover asks the member to drop its unapplied
 /// entries, and while a replica can still apply more.
 /// </param>
 internal sealed record RegionSurvey(
-    ImmutableArray<RegionShard> Shards, ImmutableArray<NodeId> FullMembers, bool IsDivided, ulong RestsAt);
+    ImmutableArray<RegionShard> Shards, ImmutableArray<NodeId> FullMembers, bool IsDivided, ulong QuiescentStateHash);
 
 /// <summary>
 /// Decides whether standby members (the non-voting region for disaster recovery) that hold different shards can take
@@ -62,11 +62,11 @@ internal sealed class TakeoverRules(RecoverySurvey[] surveys, RegionSurvey newes
 
     /// <summary>True if no replica on any survivor can apply another entry.</summary>
     public bool IsAtRest => surveys.All(survey => survey.Region is { } region
-        ? region.RestsAt != 0 && region.Shards.All(one => IsFinal(one.Awaited))
+        ? region.QuiescentStateHash != 0 && region.Shards.All(one => IsFinal(one.Awaited))
         : survey.Standby == StandbyState.Sealed);
 
     /// <summary>Returns why the shard could break transaction atomicity after a takeover; null if it cannot.</summary>
-    public string? DoubtAbout(SurvivingShard shard)
+    public string? AtomicityRisk(SurvivingShard shard)
     {
         if (shard.Mapped.KeepsFiles || shard.Mapped.IsRedundant || shard.Best is null) { return null; }
         NodeId[] holders = [.. shard.Live.Where(static one => one.HasLog).Select(static one => one.Place.Node)];
@@ -77,22 +77,25 @@ internal sealed class TakeoverRules(RecoverySurvey[] surveys, RegionSurvey newes
         ];
 
         // A snapshot is harmless once another replica has applied the same entries in dependency order.
-        LogIndex gated = copies.Where(static one => one.Ungated == LogIndex.Zero).Select(static one => one.Applied)
-            .DefaultIfEmpty().Max();
+        LogIndex checkedThrough = copies.Where(static one => one.LastUnchecked == LogIndex.Zero)
+            .Select(static one => one.Applied).DefaultIfEmpty().Max();
         bool isUnknown = surveys.Any(
             one => one is { Region: null, Standby: StandbyState.CatchingUp } && holders.Contains(one.Member));
-        if (copies.Length == 0 || isUnknown || copies.Any(one => one.Ungated > gated)) { return "was catching up"; }
+        if (copies.Length == 0 || isUnknown || copies.Any(one => one.LastUnchecked > checkedThrough))
+        {
+            return "was catching up";
+        }
 
         // A member that holds the shard checks dependencies only against its own replica. If all survivors do, lost
         // replicas do not matter.
         bool isEverywhere = copies.Count(static one => one.IsVerified) == surveys.Length;
-        return isEverywhere || shard.Shard == ShardId.Cluster ? null : DoubtAboutWitnesses(shard, copies);
+        return isEverywhere || shard.Shard == ShardId.Cluster ? null : RiskFromLostReplicas(shard, copies);
     }
 
     private bool IsFinal((ShardId Shard, LogIndex DeniedAt) wait) =>
         _shards[wait.Shard].All(other => other.Known.Applied <= wait.DeniedAt);
 
-    private string? DoubtAboutWitnesses(SurvivingShard shard, RegionShard[] copies)
+    private string? RiskFromLostReplicas(SurvivingShard shard, RegionShard[] copies)
     {
         // Other shards may have relied on a replica that is now lost. A replica whose removal the most up-to-date
         // survivor has applied does not count, because it cannot have been ahead of that survivor.
@@ -107,7 +110,7 @@ internal sealed class TakeoverRules(RecoverySurvey[] surveys, RegionSurvey newes
         int replicas = _shards[shard.Shard].Min(static one => one.Known.Replicas);
 
         // A new replica may start from an old snapshot, so only replicas without unchecked entries count.
-        int counted = copies.Count(static one => one.Ungated == LogIndex.Zero);
+        int counted = copies.Count(static one => one.LastUnchecked == LogIndex.Zero);
         if (missing.Length > 0 && (2 * missing.Length >= replicas || 2 * counted <= replicas))
         {
             return $"lacks its replicas on {string.Join(", ", missing)}";

@@ -17,7 +17,7 @@ internal sealed class TakeoverWait(NodeCore node)
 
     // True if this member can tell others that no takeover has happened. A member whose map lists no standby members
     // has not waited for them, so it cannot.
-    private bool MayClear => !node.IsHeldBack && !node.IsStopping && !node.Map.IsStandby(node.Config.Node)
+    private bool CanRuleOutTakeover => !node.IsHeldBack && !node.IsStopping && !node.Map.IsStandby(node.Config.Node)
         && StandbysOf(node.Map).Any();
 
     /// <summary>Ends the wait, because a running full member or the operator has ruled out a takeover.</summary>
@@ -37,7 +37,7 @@ internal sealed class TakeoverWait(NodeCore node)
     /// <summary>Answers a member that waits, if this one can rule out a takeover.</summary>
     public void Answer(NodeId member)
     {
-        if (MayClear) { PeerFrame.AddClearance(node.FrameTo(member), isRequest: false); }
+        if (CanRuleOutTakeover) { PeerFrame.AddClearance(node.FrameTo(member), isRequest: false); }
     }
 
     /// <summary>Notes a change of the standby members in a map that is about to be published.</summary>

@@ -147,7 +147,7 @@ public sealed class AgreedClock
         if (known < Majority)
         {
             Reached = 0;
-            Publish(Undisputed(long.MinValue, long.MaxValue) ?? OwnBase);
+            Publish(LastAgreedBase(long.MinValue, long.MaxValue) ?? OwnBase);
             return;
         }
 
@@ -166,7 +166,7 @@ public sealed class AgreedClock
         }
 
         long earlier = (low + highs[known - Majority]) / 2;
-        Publish(Undisputed(low, high) ?? Guess(earlier, later: (lows[Majority - 1] + high) / 2));
+        Publish(LastAgreedBase(low, high) ?? Guess(earlier, later: (lows[Majority - 1] + high) / 2));
     }
 
     private Reading? ReadingOf(NodeId voter) =>
@@ -174,7 +174,7 @@ public sealed class AgreedClock
         : _readings.TryGetValue(voter, out Reading reading) ? reading : null;
 
     // Without a majority that agrees, the last agreed time keeps running: this member's, or else a voter's.
-    private long? Undisputed(long low, long high)
+    private long? LastAgreedBase(long low, long high)
     {
         if (IsConfirmed) { return Math.Clamp(_base, low, high); }
         foreach (NodeId voter in _voters)

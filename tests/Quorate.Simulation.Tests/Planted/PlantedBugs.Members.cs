@@ -35,12 +35,12 @@ internal static partial class PlantedBugs
         {
             Test = OfTakeover("A_step_on_one_of_three_standby_replicas_is_not_relied_on"),
         },
-        new("spread-standby-takes-over-without-witnesses", 0, "TakeoverRules.DoubtAboutWitnesses",
+        new("spread-standby-takes-over-without-witnesses", 0, "TakeoverRules.RiskFromLostReplicas",
             "missing.Length > 0", "missing.Length > replicas")
         {
             Test = OfTakeover("A_takeover_without_two_of_three_standby_replicas_is_refused"),
         },
-        new("spread-standby-takes-over-without-a-shard", 0, "RecoveryPlanner.Judge",
+        new("spread-standby-takes-over-without-a-shard", 0, "RecoveryPlanner.CheckAtomicity",
             "shard.IsLost", "false")
         {
             Test = OfTakeover("A_takeover_without_a_shard_is_refused"),
@@ -55,12 +55,12 @@ internal static partial class PlantedBugs
             Test = OfTakeover("A_takeover_ends_although_a_survivor_has_never_heard_of_the_holder_that_it_waits_for"),
         },
         new("spread-standby-seals-before-all-rest", 0, "StandbyWatch.Seal",
-            " || (Spreads && own != restsAt)", "")
+            " || (Spreads && own != quiescentStateHash)", "")
         {
             Test = OfTakeover("No_standby_member_seals_while_another_may_have_the_step_that_it_waits_for"),
         },
-        new("spread-standby-trusts-a-snapshot", 0, "TakeoverRules.DoubtAbout",
-            "one.Ungated > gated", "false")
+        new("spread-standby-trusts-a-snapshot", 0, "TakeoverRules.AtomicityRisk",
+            "one.LastUnchecked > checkedThrough", "false")
         {
             Test = OfTakeover("A_takeover_is_refused_if_only_the_snapshot_of_a_moving_replica_has_a_step"),
         },
@@ -74,7 +74,7 @@ internal static partial class PlantedBugs
         {
             Test = OfTakeover("A_standby_replica_stays_until_its_successor_is_current"),
         },
-        new("spread-standby-forgets-a-dropped-witness", 0, "TakeoverRules.DoubtAboutWitnesses",
+        new("spread-standby-forgets-a-dropped-witness", 0, "TakeoverRules.RiskFromLostReplicas",
             "&& IsGone(one)", "&& IsGone(one) && replicas < 0")
         {
             Test = OfTakeover("A_takeover_is_refused_if_a_dropped_standby_replica_was_ahead_of_its_successor"),

@@ -24,7 +24,7 @@ internal static partial class PlantedBugs
         new("leaders-of-shards-on-all-members-stay", 0, "LeaderSpread.MayMove",
             "shard.Shard != ShardId.First", "shard.Shard != ShardId.First && shard.Copies > 0")
         { Scenario = "planner" },
-        new("leaders-move-without-a-gain", 0, "LeaderSpread.Evens", "gain) > 0;", "gain) >= 0;")
+        new("leaders-move-without-a-gain", 0, "LeaderSpread.ImprovesBalance", "gain) > 0;", "gain) >= 0;")
         { Scenario = "planner" },
         new("leaders-ignore-regions", 0, "LeaderSpread.Preferred", "one.IsIn(region)", "true")
         { Scenario = "planner" },

@@ -6,11 +6,11 @@ internal static partial class PlantedBugs
 {
     private static ImmutableArray<PlantedBug> InSplits =>
     [
-        new("a-new-group-begins-without-the-last-writes", 17, "ReplicaSplits.HasHalfOf",
+        new("a-new-group-begins-without-the-last-writes", 17, "ReplicaSplits.HasFlushedRowsOf",
             "Engine.Flushed.Index >= split.At.Index", "Engine.Flushed.Index > LogIndex.Zero") { Scenario = "splits" },
         new("a-group-goes-on-with-slots-it-gave-away", 0, "StateHead.Split",
             "new StateHead(this, Slots with { Last = SplitAt - 1 });", "new StateHead(this, Slots);") { Scenario = "splits" },
-        new("a-new-group-has-the-clock-of-its-node", 0, "ShardHalf.Write",
+        new("a-new-group-has-the-clock-of-its-node", 0, "SplitChildState.Write",
             "AppliedRecord.OfClock(split.Clock, split.Stamp)", "AppliedRecord.OfClock(split.Clock + (long)config.Node.Value, split.Stamp)") { Scenario = "splits" },
         new("a-group-forgets-at-once-what-it-gave-away", 0, "ReplicaSplits.Advance",
             "if (wanted.Stage >= SplitStage.Held)", "if (_last.IsOpen)") { Scenario = "splits" },
@@ -44,7 +44,7 @@ internal static partial class PlantedBugs
             if (after.Find(shard) is { WantedShards: > 0 } growing) { PlaceEverywhere(growing.Shard, store); }
             bool isPlaced = Table.Find(shard) is not null;
             """) { Test = Growth("No_member_receives_all_data_of_a_converted_keyspace") },
-        new("growth-leaves-the-first-shard-on-few-members", 0, "GrowthReconciler.LacksMembers",
+        new("growth-leaves-the-first-shard-on-few-members", 0, "GrowthReconciler.NeedsAllMembers",
             "{ Copies: > 0 }", "{ Copies: > 7 }")
         { Test = Growth("No_member_receives_all_data_of_a_converted_keyspace") },
         new("growth-ignores-the-quota", 0, "GrowthRules.IsNearQuota",
@@ -57,7 +57,7 @@ internal static partial class PlantedBugs
         new("growth-lets-a-standby-member-take-a-trimmed-snapshot", 0, "StandbyGate.AdmitsSnapshot",
             " or { HasOneShard: true }", "")
         { Test = Growth("A_takeover_keeps_all_keys_at_every_step_of_a_missed_conversion") },
-        new("spread-standby-ends-a-split-without-the-new-shard", 0, "StandbyGate.Lacks",
+        new("spread-standby-ends-a-split-without-the-new-shard", 0, "StandbyGate.LacksDataOf",
             "_remote.Covers(child) && !Shows(child, new(LogIndex.Zero))", "false")
         { Test = Growth("No_standby_member_ends_a_split_before_the_holder_of_the_new_shard_has_data") },
         new("conversion-commits-a-transaction-id-twice", 0, "TransactionDriver.RunAttemptsAsync",

@@ -12,7 +12,7 @@ namespace Quorate.Replication;
 /// <param name="files">The parent's files, as of the split's entry or a later one.</param>
 /// <param name="view">A view of the parent, from which the records that belong to no slot are copied.</param>
 /// <param name="level">The highest feature level that the parent has applied.</param>
-internal sealed class ShardHalf(ShardSplit split, EngineCheckpoint files, IReadView view, int level) : IDisposable
+internal sealed class SplitChildState(ShardSplit split, EngineCheckpoint files, IReadView view, int level) : IDisposable
 {
     private static byte[] KeptEpochKey => [.. HostRecords.SplitKey, .. HistoryEpoch.Key];
 
