@@ -69,7 +69,9 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>Begins a <see cref="HistoryEpoch"/>, within a forced change. Body: Unix milliseconds varuint.</summary>
+    /// <summary>
+    /// Begins a <see cref="HistoryEpoch"/>, as part of a forced membership change. Body: Unix milliseconds varuint.
+    /// </summary>
     public static ReadOnlyMemory<byte> BeginEpoch(long now)
     {
         ByteWriter command = Begin(EpochKind);
@@ -93,8 +95,8 @@ internal static partial class HostCommand
     public static bool IsFreeze(ReadOnlySpan<byte> command) => command is [0, FreezeKind];
 
     /// <summary>
-    /// Applies a step of the cluster move, and returns the new location of the records. It returns the same object if
-    /// nothing changes.
+    /// Applies a step of moving the member and keyspace records to the cluster group, and returns the new location of
+    /// the records. It returns the same object if nothing changes.
     /// </summary>
     /// <param name="command">The command. An unknown one changes nothing.</param>
     /// <param name="voters">The voters as of the command's entry.</param>
@@ -102,7 +104,11 @@ internal static partial class HostCommand
     /// <param name="store">Receives the adopted records.</param>
     public static ClusterRecordsPlace Apply(ReadOnlySpan<byte> command, ImmutableArray<ReplicaPlace> voters, ClusterRecordsPlace before, IStoreWriter store)
     {
-        if (command is [0, FreezeKind] && before is { State: ClusterRecordsState.Kept, Heirs.IsEmpty: true }) { return new(ClusterRecordsState.Frozen, voters); }
+        if (command is [0, FreezeKind]
+            && before is { State: ClusterRecordsState.Kept, ClusterGroupVoters.IsEmpty: true })
+        {
+            return new(ClusterRecordsState.Frozen, voters);
+        }
         if (command is [0, GiveKind] && before.State == ClusterRecordsState.Frozen) { return before with { State = ClusterRecordsState.Given }; }
         if (command is not [0, AdoptKind, ..] || before.State != ClusterRecordsState.Awaited) { return before; }
         var reader = new ByteReader(command[2..]);

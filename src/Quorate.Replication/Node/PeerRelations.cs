@@ -10,7 +10,7 @@ namespace Quorate.Replication;
 internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
 {
     private long _reportedTick;
-    private bool _mayHaveStrangers;
+    private bool _mayHaveUnknownVoters;
 
     private PeerHearing Hearing => node.SystemLoop.Hearing;
 
@@ -51,7 +51,7 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
     }
 
     /// <summary>Notes that a replica may have members that this one has never met.</summary>
-    public void MembersChanged() => _mayHaveStrangers = true;
+    public void MembersChanged() => _mayHaveUnknownVoters = true;
 
     /// <summary>Forgets the peers that have been silent for too long.</summary>
     public void Expire()
@@ -77,12 +77,14 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
     /// Greets the voters that this member has never met. Followers do not talk to each other until an election, and
     /// then it would be too late to find out that one has lost its disk.
     /// </summary>
-    public void GreetStrangers()
+    public void GreetUnknownVoters()
     {
-        if (_mayHaveStrangers) { node.Control(Greet); }
+        if (_mayHaveUnknownVoters) { node.Control(Greet); }
     }
 
-    /// <summary>Sends the only frame that passes the fence.</summary>
+    /// <summary>
+    /// Notifies a member that a forced recovery declared it lost. This is the only frame that such a member is sent.
+    /// </summary>
     public void SendGivenUp(NodeId to, ImmutableArray<NodeId> members)
     {
         var frame = new ByteWriter();
@@ -91,7 +93,9 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
         node.SystemLoop.Host.Send(to, frame.WrittenMemory, isUrgent: true);
     }
 
-    /// <summary>Takes an item that is for the member. Returns false if it is malformed.</summary>
+    /// <summary>
+    /// Handles an item that is addressed to the member instead of a replica. Returns false if it is malformed.
+    /// </summary>
     public bool Receive(NodeId from, PeerItem item, ReadOnlySpan<byte> body)
     {
         switch (item)
@@ -164,18 +168,20 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
 
     private void Greet()
     {
-        var strangers = new SortedSet<NodeId>();
+        var unknownVoters = new SortedSet<NodeId>();
         foreach (Replica replica in node.Replicas.Where(static replica => replica.IsVoter))
         {
-            strangers.UnionWith(replica.Members.NodesOfVoters.Where(voter => !directories.Known.ContainsKey(voter)));
+            unknownVoters.UnionWith(
+                replica.Members.NodesOfVoters.Where(voter => !directories.Known.ContainsKey(voter)));
         }
 
-        strangers.Remove(node.Config.Node);
-        _mayHaveStrangers = strangers.Count > 0;
-        foreach (NodeId stranger in strangers) { PeerFrame.AddGreeting(node.FrameTo(stranger), wantsAnswer: true); }
+        unknownVoters.Remove(node.Config.Node);
+        _mayHaveUnknownVoters = unknownVoters.Count > 0;
+        foreach (NodeId voter in unknownVoters) { PeerFrame.AddGreeting(node.FrameTo(voter), wantsAnswer: true); }
     }
 
-    // The peer no longer knows what it had promised, so it must not vote or acknowledge. Its operator must learn that.
+    // The peer has lost its votes and its log with its data directory, so its frames are ignored. It is notified, so
+    // that its operator finds out.
     private void Disown(NodeId from, ulong directory)
     {
         Probes.Disowned.Hit();

@@ -17,11 +17,13 @@ internal sealed class ReplicaReconciler(NodeCore node)
 
     private readonly SortedDictionary<ShardId, ReplicaId> _wanted = [];
 
-    // Discarded replicas, each with the shard and the index of the map that dropped it.
+    // Discarded replicas, each with the shard that stores the map, and the index at which the map dropped the replica.
     private readonly SortedDictionary<ShardId, (ShardId Keeper, LogIndex At)> _gone = [];
     private readonly SortedSet<ShardId> _noted = [];
     private readonly SortedSet<ShardId> _working = []; // A job is changing their files, or is about to.
-    private readonly SortedSet<ShardId> _rebuilt = []; // A takeover creates them from the old shard's half.
+
+    // Split children that a standby takeover creates from their parents' files.
+    private readonly SortedSet<ShardId> _rebuilt = [];
     private readonly List<Replica> _receiving = []; // Discarded, but a job would create the directory again.
     private Keyspace? _cluster; // Describes the cluster group like a keyspace.
     private ShardMap? _seen;
@@ -36,7 +38,10 @@ internal sealed class ReplicaReconciler(NodeCore node)
     private bool IsRemovedStandby => node.View.Standby is StandbyState.CatchingUp or StandbyState.Consistent
         && node.Peek(ShardId.Cluster) is { IsTombstoned: true };
 
-    /// <summary>Compares the replicas with the map, and starts the necessary jobs. It needs a control turn.</summary>
+    /// <summary>
+    /// Compares the replicas with the map, and starts the necessary jobs. It needs a control turn (all data loops
+    /// paused).
+    /// </summary>
     public void Reconcile()
     {
         if (!HasNews) { return; }
@@ -58,7 +63,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     public void Note(ShardId shard) => _noted.Add(shard);
 
     /// <summary>Creates this node's replica as an initial voter of the cluster group, unless it exists.</summary>
-    public void Inherit(ImmutableArray<ReplicaPlace> voters, ReplicaId self)
+    public void CreateInitialClusterVoter(ImmutableArray<ReplicaPlace> voters, ReplicaId self)
     {
         _cluster ??= new("", ShardId.Cluster, node.Config.ClusterMachine, voters, QuotaBytes: 0);
         Begin(ShardId.Cluster, self);
@@ -75,7 +80,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
         {
             // A member of the first shard finds the initial voters in that shard's log, perhaps in this very turn. A
             // node that joins later starts with an empty membership, and learns it from the leader.
-            if (node.Config.ClusterMachine == 0 || MayInherit(node.Find(ShardId.First))) { return; }
+            if (node.Config.ClusterMachine == 0 || MayBeInitialClusterVoter(node.Find(ShardId.First))) { return; }
             _cluster ??= new("", ShardId.Cluster, node.Config.ClusterMachine, [], QuotaBytes: 0);
         }
 
@@ -83,22 +88,25 @@ internal sealed class ReplicaReconciler(NodeCore node)
         Begin(shard, self);
     }
 
-    /// <summary>True if this standby member has no data of a split's new shard, but an older shard has it.</summary>
+    /// <summary>
+    /// True if this standby member has no data for the child of a split, but an ancestor shard here still has its rows.
+    /// </summary>
     public bool CanRebuild(ShardId shard) =>
         node.Keyspaces.Find(shard)?.SplitInto(shard) is { Voters.IsEmpty: false } split
         && node.Map.Wants(node.Config.Node, shard)
         && node.Peek(shard) is null or { KnowsNoMembers: true, IsBlank: false, IsTombstoned: false }
-        && ((node.Peek(split.Parent) is { IsTombstoned: false } parent && parent.Splits.MayGiveHalfOf(shard))
+        && ((node.Peek(split.Parent) is { IsTombstoned: false } parent && parent.Splits.CanSupplyRowsOf(shard))
             || CanRebuild(split.Parent));
 
     /// <summary>
-    /// In a takeover, replaces a missing or empty replica with the old shard's half. It does nothing until the old
-    /// shard has made the split. An empty learner has promised nothing, so its id stays. It needs a control turn.
+    /// In a takeover by the standby region, recreates a missing or empty child replica from its parent's files. It does
+    /// nothing until the parent has applied the split. An empty learner has not voted or acknowledged anything, so it
+    /// keeps its id. It needs a control turn.
     /// </summary>
     public void Rebuild(ShardId shard)
     {
         if (!CanRebuild(shard) || Find(shard)?.SplitInto(shard) is not { } split) { return; }
-        if (node.Find(split.Parent)?.Splits.HasHalfOf(shard) != true) { return; }
+        if (node.Find(split.Parent)?.Splits.HasFlushedRowsOf(shard) != true) { return; }
         _rebuilt.Add(shard);
         if (node.Find(shard) is { } empty) { Discard(empty); }
         Compare(shard);
@@ -119,8 +127,9 @@ internal sealed class ReplicaReconciler(NodeCore node)
     });
 
     // A replica of the first shard that knows no members has joined later, and is not an initial voter.
-    private bool MayInherit(Replica? first) =>
-        (first is { ClusterRecords.State: ClusterRecordsState.Kept } && first.Membership.All.Any()) || first?.ClusterRecords.Heirs.Any(heir => heir.Node == node.Config.Node) == true;
+    private bool MayBeInitialClusterVoter(Replica? first) =>
+        (first is { ClusterRecords.State: ClusterRecordsState.Kept } && first.Membership.All.Any())
+        || first?.ClusterRecords.ClusterGroupVoters.Any(voter => voter.Node == node.Config.Node) == true;
 
     private Keyspace? Find(ShardId shard) =>
         shard == ShardId.Cluster ? _cluster
@@ -144,26 +153,31 @@ internal sealed class ReplicaReconciler(NodeCore node)
     // A replica is not created while its predecessor's files exist. The shard is compared again after their deletion.
     private void Want(ShardId shard, ReplicaId self)
     {
-        if (!node.Has(shard) && !_working.Contains(shard) && !_gone.ContainsKey(shard) && HasBeginning(shard, self)) { _wanted[shard] = self; }
+        if (!node.Has(shard) && !_working.Contains(shard) && !_gone.ContainsKey(shard) && HasInitialState(shard, self))
+        {
+            _wanted[shard] = self;
+        }
     }
 
     // An initial voter of a split's new shard starts from the parent's files, so it waits until those have the split.
-    private bool HasBeginning(ShardId shard, ReplicaId self) =>
-        SplitFor(shard, self) is not { } split || node.Find(split.Parent)?.Splits.HasHalfOf(shard) == true;
+    private bool HasInitialState(ShardId shard, ReplicaId self) =>
+        SplitFor(shard, self) is not { } split || node.Find(split.Parent)?.Splits.HasFlushedRowsOf(shard) == true;
 
     // Once the new shard has a leader, a node that has lost the parent starts empty, like one that joins later.
     private GroupSplit? SplitFor(ShardId shard, ReplicaId self) => StandbySplitFor(shard) ?? VoterSplitFor(shard, self);
 
-    // A standby member begins with the half too. If it waited for a snapshot, it would lack these slots meanwhile.
+    // A standby member also starts the child from the parent's files. If it waited for a snapshot, it would lack these
+    // slots meanwhile.
     private GroupSplit? StandbySplitFor(ShardId shard) =>
         node.View.Standby != StandbyState.None && Find(shard)?.SplitInto(shard) is { Voters.IsEmpty: false } split
-        && node.Find(split.Parent) is { } parent && parent.Splits.MayGiveHalfOf(shard)
+        && node.Find(split.Parent) is { } parent && parent.Splits.CanSupplyRowsOf(shard)
         && (_rebuilt.Contains(shard) || !SkipsSplit(parent, split))
             ? split
             : null;
 
-    // The old shard's snapshot may be trimmed already, so it waits until the new shard has got its own.
-    // After a takeover it may repeat the split, and that half differs from the data that another member may have.
+    // True if the child must not start from the parent's files. A snapshot that the parent waits to install may lack
+    // the child's rows, so the child needs a snapshot of its own first. After a takeover, the parent may repeat the
+    // split, with rows that differ from the child's data on another member.
     private bool SkipsSplit(Replica parent, GroupSplit split) => node.View.Standby == StandbyState.Sealed
         ? split.Stage != SplitStage.Begun
         : parent.Gate.DelaysSnapshot && !parent.Splits.HasSplitOff(split.Child.Shard) && split.Stage >= SplitStage.Held;
@@ -224,7 +238,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
         Prng random = node.SplitRandom(descriptor.Shard.Value);
         if (split is not null)
         {
-            CreateHalf(split, descriptor, self, random);
+            CreateFromParent(split, descriptor, self, random);
             return;
         }
 
@@ -259,10 +273,10 @@ internal sealed class ReplicaReconciler(NodeCore node)
     }
 
     // The descriptor is written last. Without it, the files are ignored, and are created again from the parent's files.
-    private void CreateHalf(GroupSplit split, ShardDescriptor descriptor, ReplicaId self, Prng random)
+    private void CreateFromParent(GroupSplit split, ShardDescriptor descriptor, ReplicaId self, Prng random)
     {
-        // The parent reports when its files have the half.
-        if (node.Find(split.Parent)?.Splits.OpenHalf(descriptor.Shard) is not { } half) { return; }
+        // The parent notifies this class once the child's rows are flushed.
+        if (node.Find(split.Parent)?.Splits.OpenChildState(descriptor.Shard) is not { } half) { return; }
         ShardLoop loop = node.Assign(descriptor.Shard);
         Replica? created = null;
         Exception? refusal = null;
@@ -296,7 +310,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
                 }
 
                 if (loop.UsedOf(descriptor.Shard) is { Requests: not null } used) { created!.ContinueAfter(used); }
-                created!.Gate.BeginWithHalf();
+                created!.Gate.MarkCheckedByParent();
                 node.AddReplica(created!);
                 node.Report(descriptor.Shard, "replica-created", $"replica={self} from={split.Parent.Value}");
             });
@@ -331,7 +345,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
             _gone.Remove(shard);
             _working.Add(shard);
 
-            // The record takes the shard's own lane, so it follows all records of the replica that has left.
+            // The record goes through the shard's own WAL lane, so it follows all records of the replica that has left.
             ShardLoop loop = node.LoopOf(shard) ?? node.SystemLoop;
             LogBatch batch = loop.LogOf(shard).Open;
             Invariant.Holds(!node.Has(shard), $"the WAL would drop the records of {shard}, which is in use");

@@ -5,14 +5,15 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The bytes of surveys and orders: a format byte, and then the fields in the order in which they are written here. A
-/// list is a count and its items. Neither is ever stored. Only those of standby members have their last fields.
+/// Encodes recovery surveys and orders: a format byte, and then the fields in the order in which they are written here.
+/// A list is a count followed by its items. The messages are never stored. Their trailing fields are optional, and
+/// concern only standby members.
 /// </summary>
 internal static class RecoveryCodec
 {
     private const byte SplitShard = 1;
-    private const byte VolumeShard = 2; // Only a cluster whose members all know volumes has one.
-    private const byte SiteShard = 3; // The same holds for sites.
+    private const byte VolumeShard = 2; // Sent only in clusters where all members support volumes.
+    private const byte SiteShard = 3; // Sent only in clusters where all members support sites.
 
     private const byte Format = 1;
     private const int MaxItems = 100_000; // A cluster has at most 10,000 shards.
@@ -30,7 +31,7 @@ internal static class RecoveryCodec
         writer.VarUInt(survey.Keeper.Value);
         writer.VarUInt(survey.MapApplied.Value);
         writer.VarUInt(survey.NextReplica.Value);
-        HostRecords.WritePlaces(writer, survey.Heirs);
+        HostRecords.WritePlaces(writer, survey.ClusterGroupVoters);
         WriteList(writer, survey.Map, Write);
         WriteList(writer, survey.Replicas, Write);
         if (survey.Standby != StandbyState.None) { writer.U8((byte)survey.Standby); }
@@ -40,7 +41,7 @@ internal static class RecoveryCodec
             WriteList(writer, region.Shards, Write);
             Write(writer, region.FullMembers);
             writer.Bool(region.IsDivided);
-            writer.U64(region.RestsAt);
+            writer.U64(region.QuiescentStateHash);
         }
 
         return writer.ToArray();
@@ -57,7 +58,7 @@ internal static class RecoveryCodec
             Keeper = new(reader.VarUInt()),
             MapApplied = new(reader.VarUInt()),
             NextReplica = new(reader.VarUInt()),
-            Heirs = ReadPlaces(ref reader),
+            ClusterGroupVoters = ReadPlaces(ref reader),
             Map = ReadList(ref reader, ReadShard),
             Replicas = ReadList(ref reader, ReadReplica),
             Standby = reader.Remaining > 0 ? (StandbyState)reader.Count((int)StandbyState.Sealed) : StandbyState.None,
@@ -85,7 +86,7 @@ internal static class RecoveryCodec
         if (!order.Rebuild.IsEmpty || !order.Survivors.IsEmpty) { WriteShards(writer, order.Rebuild); }
         if (!order.Survivors.IsEmpty)
         {
-            writer.U64(order.RestsAt);
+            writer.U64(order.QuiescentStateHash);
             Write(writer, order.Survivors);
         }
 
@@ -105,7 +106,7 @@ internal static class RecoveryCodec
             Expel = ReadNodes(ref reader),
             Seals = reader.Remaining > 0 && reader.Bool(),
             Rebuild = reader.Remaining > 0 ? ReadShards(ref reader) : [],
-            RestsAt = reader.Remaining > 0 ? reader.U64() : 0,
+            QuiescentStateHash = reader.Remaining > 0 ? reader.U64() : 0,
             Survivors = reader.Remaining > 0 ? ReadNodes(ref reader) : [],
         };
         return reader.AtEnd && !order.GiveUp.Contains(NodeId.None) && order.Elections.All(IsValid) ? order : null;
@@ -133,7 +134,7 @@ internal static class RecoveryCodec
         writer.VarUInt((ulong)shard.Replicas);
         writer.VarUInt(shard.Applied.Value);
         writer.Bool(shard.IsVerified);
-        writer.VarUInt(shard.Ungated.Value);
+        writer.VarUInt(shard.LastUnchecked.Value);
         HostRecords.WritePlaces(writer, shard.Learners);
         writer.VarUInt(shard.Awaited.Shard.Value);
         writer.VarUInt(shard.Awaited.DeniedAt.Value);
@@ -143,7 +144,7 @@ internal static class RecoveryCodec
     {
         Applied = new(from.VarUInt()),
         IsVerified = from.Bool(),
-        Ungated = new(from.VarUInt()),
+        LastUnchecked = new(from.VarUInt()),
         Learners = ReadPlaces(ref from),
         Awaited = (new(from.VarUInt()), new(from.VarUInt())),
     };
@@ -234,7 +235,7 @@ internal static class RecoveryCodec
     private static Membership ReadMembership(ref ByteReader reader)
     {
         if (MembershipCodec.TryDecode(ref reader, out Membership? membership)) { return membership; }
-        reader.Raw(reader.Remaining + 1); // Fails the reader.
+        reader.Raw(reader.Remaining + 1); // Reading past the end marks the reader as failed.
         return Membership.Empty;
     }
 
@@ -256,7 +257,7 @@ internal static class RecoveryCodec
         foreach (T item in items) { write(writer, item); }
     }
 
-    // The list grows with the bytes that are there, whatever the count claims.
+    // The count is untrusted, so the list is not preallocated from it.
     private static ImmutableArray<T> ReadList<T>(ref ByteReader reader, Reader<T> read)
     {
         ImmutableArray<T>.Builder items = ImmutableArray.CreateBuilder<T>();

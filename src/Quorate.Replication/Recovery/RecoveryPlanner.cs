@@ -3,7 +3,11 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Makes one <see cref="RecoveryPlan"/>. Recovery.md has the steps and their reasons.</summary>
+/// <summary>
+/// Computes one <see cref="RecoveryPlan"/> from the surveys (status reports) of the surviving members. The keeper is
+/// the shard that stores the member list and the placement map. A takeover is a recovery in which only standby members
+/// survive. Recovery.md explains the steps.
+/// </summary>
 internal sealed class RecoveryPlanner
 {
     private readonly RecoverySurvey[] _surveys;
@@ -29,11 +33,12 @@ internal sealed class RecoveryPlanner
         _region = _isTakeover && newest.Region is { } region ? new(surveys, region) : null;
         ILookup<ShardId, ReplicaSurvey> replicas =
             surveys.SelectMany(static survey => survey.Replicas).ToLookup(static replica => replica.Shard);
-        ImmutableArray<ReplicaPlace> heirs = [.. surveys.SelectMany(static survey => survey.Heirs).Distinct()];
+        ImmutableArray<ReplicaPlace> clusterGroupVoters =
+            [.. surveys.SelectMany(static survey => survey.ClusterGroupVoters).Distinct()];
         List<MappedShard> map = [new(ShardId.First, "default"), .. newest.Map];
-        if (!heirs.IsEmpty || newest.Keeper == ShardId.Cluster)
+        if (!clusterGroupVoters.IsEmpty || newest.Keeper == ShardId.Cluster)
         {
-            map.Add(new(ShardId.Cluster, "") { InitialVoters = heirs });
+            map.Add(new(ShardId.Cluster, "") { InitialVoters = clusterGroupVoters });
         }
 
         foreach (MappedShard shard in map)
@@ -44,10 +49,11 @@ internal sealed class RecoveryPlanner
             };
         }
 
-        // The old shard still has these slots. It rejects the split, because its voters change.
+        // A takeover ignores the child of a split that has only begun, if no survivor has its data. The parent still
+        // owns those slots, and will reject the split because its voters change.
         foreach (MappedShard shard in _isTakeover ? map : [])
         {
-            // A new shard has both of these only while its split is at the stage Begun.
+            // A child shard has DependsOnSplit and initial voters together only while its split is at the stage Begun.
             bool isBegun = shard.Parent != default && shard.DependsOnSplit && !shard.InitialVoters.IsEmpty;
             if (isBegun && _shards[shard.Shard].Best is null) { _shards.Remove(shard.Shard); }
         }
@@ -55,9 +61,10 @@ internal sealed class RecoveryPlanner
         _keeper = _shards[newest.Keeper == ShardId.Cluster ? ShardId.Cluster : ShardId.First];
         _members = [.. _keeper.Nodes];
         foreach (SurvivingShard shard in _shards.Values) { shard.IsBeingCreated = IsBeingCreated(shard); }
-        foreach (ShardId shard in surveys.SelectMany(RebuiltBy)) { _shards[shard].IsBeingCreated = true; }
+        foreach (ShardId shard in surveys.SelectMany(RebuildableOn)) { _shards[shard].IsBeingCreated = true; }
 
-        // A lost site must not start empty under its old id. Its keyspace lives on, and SiteRebuilds replaces it.
+        // A site is one of several full copies of a keyspace's data. A lost site must not start empty under its old id.
+        // The keyspace continues on the other sites, and SiteRebuilds replaces the lost one.
         _lostSites =
         [
             .. _shards.Values.Where(static one => one.Mapped.IsRedundant).GroupBy(static site => site.Mapped.Keyspace)
@@ -66,7 +73,7 @@ internal sealed class RecoveryPlanner
         ];
         foreach (SurvivingShard site in _lostSites) { _shards.Remove(site.Shard); }
 
-        // Its member deletes it as soon as it has read this map.
+        // True for a replica that the map has dropped. Its member will delete it as soon as it applies this map.
         bool IsDropped(MappedShard shard, ReplicaSurvey replica) =>
             !shard.Wanted.IsEmpty && shard.Wanted.All(wanted => wanted.Replica != replica.Id) &&
             (replica.Id < newest.NextReplica || replica.Id.Value == replica.Place.Node.Value);
@@ -102,34 +109,36 @@ internal sealed class RecoveryPlanner
         givenUp.UnionWith(_request?.GivenUp ?? []);
         IEnumerable<NodeId> answering = _surveys.SelectMany(static survey => survey.Hears).Concat(_survivors);
 
-        // The first plan also objects to a member that only its peers know. Later, replacements may be joining.
+        // The first plan also objects if a survivor hears any member that was not surveyed. Later plans do not, because
+        // replacement members may be joining by then.
         IEnumerable<NodeId> leftOut = _request is null && !isInterrupted ? answering.Except(_survivors) : [];
         ImmutableArray<NodeId> alive = [.. givenUp.Intersect(answering).Union(leftOut).Except(recorded)];
         plan = plan with { GivenUp = [.. givenUp], StillAnswering = alive };
         if (Objection(plan, broken, recorded) is { } objection) { return plan with { Objection = objection }; }
-        if (_region is not null) { plan = Judge(plan, _region, recorded); }
+        if (_region is not null) { plan = CheckAtomicity(plan, _region, recorded); }
         return _request is null ? plan
             : plan.Gap is null || _request.AllowsPartial ? Next(plan)
             : plan with { Objection = $"{plan.Gap}; to take over anyway, run quorate recover --allow-partial" };
     }
 
-    // The planner checks before the fence, and again before the first seal, once no replica can apply more. In between,
-    // members may be replaying their logs.
-    private RecoveryPlan Judge(RecoveryPlan plan, TakeoverRules region, SortedSet<NodeId> recorded)
+    // Checks that a takeover keeps transactions atomic. The check runs before the lost members are fenced. It runs
+    // again before the first member drops its unapplied entries (seals), once no replica can apply more. It is skipped
+    // in between, because members may be replaying their logs.
+    private RecoveryPlan CheckAtomicity(RecoveryPlan plan, TakeoverRules region, SortedSet<NodeId> recorded)
     {
         NodeId[] added = [.. plan.GivenUp.Intersect(_members).Except(recorded)];
         bool isSealed = _surveys.Any(static survey => survey is { Standby: StandbyState.Sealed, Region: not null });
         if (added.Length == 0 && (isSealed || !region.IsAtRest)) { return plan with { KeepsTransactions = false }; }
-        string? doubt = added.Length > 0 && recorded.Overlaps(_members) && region.IsDivided
+        string? risk = added.Length > 0 && recorded.Overlaps(_members) && region.IsDivided
             ? $"{NamesOf(added)} was lost during the takeover"
-            : _shards.Values.Select(shard => region.DoubtAbout(shard) is { } why ? $"{NameOf(shard)} {why}" : null)
+            : _shards.Values.Select(shard => region.AtomicityRisk(shard) is { } why ? $"{NameOf(shard)} {why}" : null)
                 .FirstOrDefault(static why => why is not null);
         string? gap = plan.Shards.FirstOrDefault(static shard => shard.IsLost) is { } lost
             ? $"no surviving standby member holds {NameOf(_shards[lost.Shard])}"
-            : doubt is null ? null : $"transactions could be half applied, because {doubt}";
+            : risk is null ? null : $"transactions could be half applied, because {risk}";
         return region.IsDivided
             ? plan with { KeepsTransactions = gap is null, Gap = gap }
-            : plan with { KeepsTransactions = doubt is null };
+            : plan with { KeepsTransactions = risk is null };
     }
 
     private static string NameOf(SurvivingShard shard) =>
@@ -137,16 +146,19 @@ internal sealed class RecoveryPlanner
 
     private static string NamesOf(IEnumerable<NodeId> members) => string.Join(", ", members);
 
-    // The removal is the last step. New members may join from then on, and need not answer yet.
+    // True if the given-up members have been removed, which is the last step. New members may join from then on, and
+    // must not count as lost because they do not answer yet.
     private bool AreConfirmedRemoved() => _request is { GivenUp.IsEmpty: false } && _keeper.Live.Any(replica =>
         replica.Place.Node == Leader && !replica.Places.Any(place => _request.GivenUp.Contains(place.Node)));
 
-    // A first shard that started empty names heirs again, under its new ids. A member joins that group only once.
+    // If the first shard was restarted empty, it names the cluster group's initial voters again, with new replica ids.
+    // A member has only one replica of that group, so any replica on the member counts.
     private static bool IsInClusterGroup(ReplicaSurvey replica, NodeId member) =>
         replica.Shard == ShardId.Cluster && replica.Place.Node == member;
 
-    // Such a replica begins with the group's first membership. If the group were forced without it, it could form a
-    // quorum of that membership with other late replicas.
+    // True if a survivor has yet to create its initial replica. That replica will start with the group's initial
+    // membership. If the group were forced without it, it could form a quorum of that membership with other late
+    // replicas.
     private bool IsBeingCreated(SurvivingShard shard) => shard.Mapped.InitialVoters.Any(one => IsAwaited(shard, one));
 
     private bool IsAwaited(SurvivingShard shard, ReplicaPlace voter) =>
@@ -160,8 +172,8 @@ internal sealed class RecoveryPlanner
         shard.Live.Any(replica => replica.Place.Node == member) ||
         shard.Mapped.InitialVoters.Any(voter => voter.Node == member && IsAwaited(shard, voter));
 
-    // No survivor has data of these new shards, but this one still has their rows in the shard that was split.
-    private IEnumerable<ShardId> RebuiltBy(RecoverySurvey survey) =>
+    // The child shards of splits for which no survivor has data, but whose rows this member still has in the parent.
+    private IEnumerable<ShardId> RebuildableOn(RecoverySurvey survey) =>
         survey.Rebuildable.Where(shard => _isTakeover && _shards.GetValueOrDefault(shard) is { Best: null });
 
     private string? Objection(RecoveryPlan plan, SurvivingShard[] broken, SortedSet<NodeId> recorded)
@@ -222,7 +234,7 @@ internal sealed class RecoveryPlanner
                 .Select(survey => new RecoveryOrder(survey.Member)
                 {
                     Seals = true,
-                    RestsAt = isAtRest ? survey.Region!.RestsAt : 0,
+                    QuiescentStateHash = isAtRest ? survey.Region!.QuiescentStateHash : 0,
                     Survivors = survey.Region is null ? [] : plan.Survivors,
                 }),
         ];
@@ -231,7 +243,7 @@ internal sealed class RecoveryPlanner
             return plan with { Orders = [.. seals], Waiting = "the standby members drop incomplete transactions" };
         }
 
-        if ((RecoverRecords() ?? RecoverShards()) is { } waiting)
+        if ((RecoverKeeper() ?? RecoverShards()) is { } waiting)
         {
             return plan with { Orders = Orders(), Waiting = waiting };
         }
@@ -244,8 +256,9 @@ internal sealed class RecoveryPlanner
             : plan with { Orders = [new(Leader) { Expel = expelled }], Waiting = "the given-up members are removed" };
     }
 
-    // The other shards are judged by the map, which is final only once its group has applied its whole log.
-    private string? RecoverRecords()
+    // The keeper is recovered first. The plan for the other shards depends on the map, which is final only once the
+    // keeper has applied its whole log.
+    private string? RecoverKeeper()
     {
         SurvivingShard? cluster = _shards.GetValueOrDefault(ShardId.Cluster);
         bool isMoving = cluster is not null && (cluster != _keeper || cluster.IsBeingCreated);
@@ -262,7 +275,7 @@ internal sealed class RecoveryPlanner
         {
             bool isDone = shard.Best is null && !shard.IsBeingCreated
                 ? _request is not { StartsEmpty: true } || StartEmpty(shard)
-                : IsMapped(shard) && IsRecovered(shard);
+                : MatchesMap(shard) && IsRecovered(shard);
             if (!isDone) { left++; }
         }
 
@@ -288,19 +301,21 @@ internal sealed class RecoveryPlanner
         _elections.Add((places[0].Node, new(shard.Shard, shard.NextTerm, places, voters)));
     }
 
-    // The map and the shard may each have lost entries that the other one reflects. True if the map needs no change.
-    private bool IsMapped(SurvivingShard shard)
+    // The map and the shard may each have lost entries that the other one reflects. Returns true if they agree.
+    // Otherwise it orders a correction of the map.
+    private bool MatchesMap(SurvivingShard shard)
     {
         ImmutableArray<Placement> wanted = shard.Mapped.Wanted;
         if (wanted.IsEmpty || shard.IsBeingCreated || shard.IsForcing) { return true; }
         IEnumerable<Placement> changes = RemovedYetWanted(shard);
 
-        // A successor on the node of a leaving replica cannot be filled until that one has left.
+        // A replacement on the node of a leaving replica cannot receive data until the leaving replica is gone.
         bool hasDestination = wanted.Any(one => one.Part == ReplicaPart.Voter && _survivors.Contains(one.Node) &&
             wanted.Count(other => other.Node == one.Node) == 1);
         if (!shard.HasQuorum || !hasDestination)
         {
-            // A learner that was leaving a volume may have the last files, even some that the best log does not record.
+            // A volume keeps files outside its log. A learner that was leaving it may have the last copies of some,
+            // even ones that the most up-to-date log does not record.
             IEnumerable<ReplicaPlace> holders = shard.Mapped.KeepsFiles
                 ? shard.Staying.Select(static replica => replica.Place)
                 : [];
@@ -309,10 +324,10 @@ internal sealed class RecoveryPlanner
                 .Select(static voter => new Placement(voter.Replica, voter.Node, ReplicaPart.Voter)));
         }
 
-        return IsMapped(shard, changes, isAhead: !shard.HasQuorum && shard.Mapped.MembersAt > shard.Best!.Last.Index);
+        return MatchesMap(shard, changes, isAhead: !shard.HasQuorum && shard.Mapped.MembersAt > shard.Best!.Last.Index);
     }
 
-    private bool IsMapped(SurvivingShard shard, IEnumerable<Placement> changes, bool isAhead)
+    private bool MatchesMap(SurvivingShard shard, IEnumerable<Placement> changes, bool isAhead)
     {
         ImmutableArray<Placement> replicas = [.. changes.Where(change => _members.Contains(change.Node))];
         if (replicas.IsEmpty && !isAhead) { return true; }
@@ -331,7 +346,8 @@ internal sealed class RecoveryPlanner
         _survivors.FirstOrDefault(survivor => _members.Contains(survivor) && !shard.Mapped.Wanted.IsEmpty &&
             shard.All.All(replica => replica.Place.Node != survivor));
 
-    // Always returns false, because a shard that has a log is then recovered like any other.
+    // Orders the next step of starting a lost shard empty. It always returns false: once the shard has a log, it is
+    // recovered like any other.
     private bool StartEmpty(SurvivingShard shard)
     {
         if (shard.IsForcing) { return false; }
@@ -341,7 +357,7 @@ internal sealed class RecoveryPlanner
             wanted.Node == host && wanted.Part != ReplicaPart.None && (empty is null || wanted.Replica == empty.Id));
         IEnumerable<Placement> changes = RemovedYetWanted(shard);
         if (!isWanted) { changes = changes.Append(new(empty?.Id ?? ReplicaId.None, host, ReplicaPart.Voter)); }
-        if (IsMapped(shard, changes, isAhead: shard.Mapped.MembersAt > LogIndex.Zero) && empty is not null)
+        if (MatchesMap(shard, changes, isAhead: shard.Mapped.MembersAt > LogIndex.Zero) && empty is not null)
         {
             Force(shard, [empty], [empty.Place]);
         }
@@ -357,7 +373,7 @@ internal sealed class RecoveryPlanner
             Waive = [.. _waivers.Where(step => step.Member == member).Select(static step => step.Shard)],
             Elections = [.. _elections.Where(step => step.Member == member).Select(static step => step.Election)],
             Reinstate = member == leader ? [.. _reinstated] : [],
-            Rebuild = [.. _surveys.Where(survey => survey.Member == member).SelectMany(RebuiltBy)],
+            Rebuild = [.. _surveys.Where(survey => survey.Member == member).SelectMany(RebuildableOn)],
         });
         return
         [

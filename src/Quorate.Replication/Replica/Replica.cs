@@ -13,7 +13,7 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed partial class Replica
 {
-    private const int ReclaimAtPart = 8;
+    private const int ReclaimDivisor = 8;
     private const int AdaptTicks = 10;
     private const int KeptBytes = 256; // What each buffer keeps when it releases its memory.
 
@@ -59,7 +59,7 @@ internal sealed partial class Replica
     /// <param name="descriptor">The shard's configuration at its creation.</param>
     /// <param name="self">The replica's id.</param>
     /// <param name="recovered">The replica's records in the node's WAL.</param>
-    /// <param name="life">A unique incarnation id; 0 for a new replica, which has no earlier promises.</param>
+    /// <param name="life">A unique incarnation id; 0 for a new replica, which has no earlier votes or entries.</param>
     /// <param name="random">Randomizes election timeouts.</param>
     /// <param name="used">The numbers that earlier replicas of the shard have used in this run.</param>
     public Replica(
@@ -739,7 +739,7 @@ internal sealed partial class Replica
     private void ReclaimIfWorthIt()
     {
         long forgotten = _machine.Forgotten - _forgottenBefore;
-        if (forgotten > 0 && forgotten * ReclaimAtPart >= _engine.Records) { Reclaim(); }
+        if (forgotten > 0 && forgotten * ReclaimDivisor >= _engine.Records) { Reclaim(); }
     }
 
     /// <summary>Releases the log entries that a finished flush has made redundant.</summary>
@@ -754,7 +754,7 @@ internal sealed partial class Replica
         Log.Open.Records.AddRelease(Shard, _engine.Flushed);
         CompactLog();
         FlushForLog();
-        Splits.OfferHalf();
+        Splits.OfferChildState();
         if (!IsAsleep) { MarkDirty(); }
     }
 

@@ -3,7 +3,7 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>The progress of a standby replica. The numbers are sent between members.</summary>
+/// <summary>The progress of a replica in the standby region. The numbers are sent between members.</summary>
 internal enum CopyStage : byte
 {
     /// <summary>It has had no data for some time, so nothing relies on it.</summary>
@@ -12,10 +12,10 @@ internal enum CopyStage : byte
     /// <summary>It lacks its first snapshot, or its files.</summary>
     Copying = 1,
 
-    /// <summary>It has data, but lags or is not verified.</summary>
+    /// <summary>It has data, but lags or is not yet known to be consistent with the other shards.</summary>
     Filled = 2,
 
-    /// <summary>It can take the place of another replica.</summary>
+    /// <summary>It has caught up, and can replace another replica.</summary>
     Current = 3,
 }
 
@@ -23,8 +23,9 @@ internal enum CopyStage : byte
 internal readonly record struct StandbyCopy(LogIndex WantedAt, CopyStage Stage);
 
 /// <summary>
-/// Places the replicas of the standby region by the rules of <see cref="PlacementPlan"/>, as if the standby members
-/// were the cluster. A move adds a replica, and a later step drops the surplus. See Standby.md.
+/// Places the replicas of the standby region (the non-voting members for disaster recovery). It runs
+/// <see cref="PlacementPlan"/> as if the standby members were the whole cluster. A move takes two steps: one adds a
+/// replica, and a later one drops the surplus replica. See Standby.md.
 /// </summary>
 internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts> nodes, KeyspaceList keyspaces)
 {
@@ -42,15 +43,17 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
         Dictionary<ShardId, HeldShard> sizes = nodes.SelectMany(static member => member.Load?.Shards ?? [])
             .OrderByDescending(static held => held.Bytes).DistinctBy(static held => held.Shard)
             .ToDictionary(static held => held.Shard);
-        ImmutableArray<NodeFacts> members = [.. _layout.Members.Select(one => AsFull(_members[one], shards, sizes))];
+        ImmutableArray<NodeFacts> members =
+            [.. _layout.Members.Select(one => AsFullMember(_members[one], shards, sizes))];
         PlacementTable region = shards.Aggregate(PlacementTable.Empty, static (all, one) => all.With(one));
         var draft = new PlanDraft(region, members, limits);
 
-        // The planner would not drop the replica for whose sake another one was added.
+        // Surplus replicas on lost or full members are dropped here, because the general planner might choose another
+        // one.
         IEnumerable<PlacementStep> drops =
             from shard in shards.Where(shard => HasSurplus(shard) && MayChange(shard.Shard))
             from holder in PlanDraft.HoldersOf(shard)
-            where (IsStuck(holder) || draft.PercentOf(holder) > limits.FullPercent) && MayDrop(shard, holder)
+            where (IsLostOrFull(holder) || draft.PercentOf(holder) > limits.FullPercent) && MayDrop(shard, holder)
             select new PlacementStep(
                 PlacementReason.Surplus, shard.Shard, shard.WantedAt, NodeId.None, holder, draft.SizeOf(shard));
         List<PlacementStep> steps = [.. drops];
@@ -63,20 +66,21 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
                 if (MayDrop(shard, step.From)) { steps.Add(step); }
             }
             else if (StageOf(shard, step.From) == CopyStage.Empty) { steps.Add(step); }
-            else if (step.Reason != PlacementReason.FullDisk || IsStuck(step.From)
+            else if (step.Reason != PlacementReason.FullDisk || IsLostOrFull(step.From)
                 || !shards.Any(other => HasSurplus(other) && other.On(step.From) is not null))
             {
                 steps.Add(step with { From = NodeId.None });
             }
         }
 
-        if (steps.Count == 0 && !shards.Any(HasSurplus)) { steps.AddRange(Unburden(draft).Take(1)); }
+        if (steps.Count == 0 && !shards.Any(HasSurplus)) { steps.AddRange(RelieveMembersWithAllShards(draft).Take(1)); }
         return [.. steps.DistinctBy(static step => step.Shard).Take(limits.MaxSteps)];
     }
 
-    // The planner tolerates a gap of two replicas, which would leave all of a few shards on the first members. The
-    // receiver stays below the giver, so the drop of the surplus does not undo the step.
-    private static IEnumerable<PlacementStep> Unburden(PlanDraft draft) =>
+    // Moves a replica off a member that holds every shard. The general planner tolerates an imbalance of two replicas,
+    // so with few shards all would stay on the first members. The target remains less loaded than the source, so
+    // dropping the surplus replica does not undo the move.
+    private static IEnumerable<PlacementStep> RelieveMembersWithAllShards(PlanDraft draft) =>
         from giver in draft.Nodes.Select(static member => member.Node)
         where draft.Shards.All(shard => shard.On(giver) is not null)
         from label in draft.Labels
@@ -90,15 +94,17 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
 
     private static bool HasSurplus(ShardPlacements shard) => shard.Wanted.Length > shard.Copies;
 
-    // A member counts with the full size of its replicas, even while it still copies them.
-    private static NodeFacts AsFull(NodeFacts member, ShardPlacements[] shards, Dictionary<ShardId, HeldShard> sizes)
+    // Presents a standby member to the planner as a full member. Its replicas count with their final size, even while
+    // they are being copied.
+    private static NodeFacts AsFullMember(
+        NodeFacts member, ShardPlacements[] shards, Dictionary<ShardId, HeldShard> sizes)
     {
         member = member with { IsVoter = true, Traits = member.Traits with { Standby = StandbyRole.None } };
         if (member.Load is not { } load) { return member; }
         ShardPlacements[] own =
             [.. shards.Where(one => one.On(member.Node) is not null && sizes.ContainsKey(one.Shard))];
 
-        // The planner itself adds those that it sees under way.
+        // The planner itself accounts for replicas that are not yet members of their group.
         long coming = own.Where(one => member.Copies.GetValueOrDefault(one.Shard).Stage < CopyStage.Filled
                 && (one.Members.IsEmpty || one.Members.Any(replica => replica.Node == member.Node)))
             .Select(one => sizes[one.Shard]).Where(static held => held.Volume is null).Sum(static held => held.Bytes);
@@ -108,16 +114,17 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
         };
     }
 
-    // The planner leaves a shard alone whose members differ from the wanted ones.
+    // Presents a shard to the planner with only its standby replicas. To keep the planner from changing a shard, its
+    // reported members are made to differ from the desired ones.
     private ShardPlacements InRegion(ShardPlacements shard)
     {
         ImmutableArray<Placement> wanted =
             [.. _layout.HoldersOf(shard.Shard).Select(one => shard.On(one)!.Value with { Part = ReplicaPart.Voter })];
         int factor = _layout.FactorOf(shard.Shard);
-        bool isCopying = wanted.Length != factor && wanted is [_, .., var newest] && !IsStuck(newest.Node)
+        bool isCopying = wanted.Length != factor && wanted is [_, .., var newest] && !IsLostOrFull(newest.Node)
             && StageOf(shard, newest.Node) < CopyStage.Filled;
         bool waits = !MayChange(shard.Shard) || (wanted.Length > factor
-            && wanted.Any(one => !IsStuck(one.Node) && StageOf(shard, one.Node) != CopyStage.Current));
+            && wanted.Any(one => !IsLostOrFull(one.Node) && StageOf(shard, one.Node) != CopyStage.Current));
         return shard with
         {
             Wanted = wanted,
@@ -130,18 +137,19 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
     private bool MayChange(ShardId id) => table.Find(id) is { } shard && shard.Wanted.SequenceEqual(shard.Members)
         && !(keyspaces.Find(id)?.Splitting is { } split && (split.Parent == id || split.Child.Shard == id));
 
-    // While some replicas are stuck, their successors may be unable to become current.
+    // A replica on a lost or full member may be dropped once the others have data, because it may keep them from
+    // catching up.
     private bool MayDrop(ShardPlacements shard, NodeId holder)
     {
         NodeId[] others = [.. PlanDraft.HoldersOf(shard).Where(other => other != holder)];
         return others.Count(other => StageOf(shard, other) == CopyStage.Current) >= shard.Copies
-            || (IsStuck(holder) && others.Length >= shard.Copies && others.Any(other => !IsStuck(other))
-                && others.All(other => IsStuck(other) || StageOf(shard, other) >= CopyStage.Filled));
+            || (IsLostOrFull(holder) && others.Length >= shard.Copies && others.Any(other => !IsLostOrFull(other))
+                && others.All(other => IsLostOrFull(other) || StageOf(shard, other) >= CopyStage.Filled));
     }
 
-    private bool IsStuck(NodeId member) => _members[member] is { IsLost: true } or { RefusesWrites: true };
+    private bool IsLostOrFull(NodeId member) => _members[member] is { IsLost: true } or { RefusesWrites: true };
 
-    // Only a report about the present replicas can justify a drop.
+    // Only a report about the current version of the shard's placement can justify a drop.
     private CopyStage StageOf(ShardPlacements shard, NodeId member) =>
         _members.GetValueOrDefault(member) is { IsHeard: true } facts
         && facts.Copies.TryGetValue(shard.Shard, out StandbyCopy copy) && copy.WantedAt == shard.WantedAt

@@ -4,26 +4,27 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// A standby member's duties. It enrolls the member, measures its lag, finds out when its replicas are consistent, and
-/// seals them for a takeover. See Standby.md.
+/// Manages a standby member, which holds non-voting replicas for disaster recovery. It registers the role in the map,
+/// measures the replication lag, and verifies that the replicas are consistent across shards. For a takeover it seals
+/// them, which drops their unapplied entries. See Standby.md.
 /// </summary>
 internal sealed class StandbyWatch(NodeCore node)
 {
-    // An idle replica is probed so rarely that its shard can fall asleep, which takes one election timeout. The
-    // interval shows as lag, so it spans fewer timeouts if those are long.
+    // An idle replica runs a ReadIndex round rarely enough that its shard can fall asleep, which takes one election
+    // timeout. The interval appears as lag, so it spans fewer timeouts if those are long.
     private const int MinIdleTimeouts = 2;
     private const int MaxIdleTimeouts = 5;
     private const long IdleMilliseconds = 5000;
 
-    // The time of a replica that has not caught up since the member started.
+    // The catch-up time of a replica that has not caught up since the member started.
     private const long Never = long.MinValue;
 
     private readonly SortedSet<ShardId> _waiting = [];
 
-    // Confirmed by other members during the current verification.
+    // The catch-up questions that other members have confirmed during the current verification.
     private readonly HashSet<FactQuestion> _confirmed = [];
     private HashSet<string> _verified = [];
-    private HashSet<ShardId> _empty = []; // As of the last report.
+    private HashSet<ShardId> _empty = []; // The shards whose replicas had no data at the last report.
     private (ShardMap Map, StandbyLayout Layout)? _layout;
     private SortedDictionary<ShardId, (long FreshAt, LogIndex Applied)> _shards = [];
     private (ulong Generations, long? Since) _verifying;
@@ -33,12 +34,15 @@ internal sealed class StandbyWatch(NodeCore node)
     private bool _isEnrolling;
 
     /// <inheritdoc cref="NodeCore.StandbyLag"/>
-    /// <remarks>The gates work only once the member has recorded its role, which the map shows earlier.</remarks>
+    /// <remarks>
+    /// The map shows the standby role before the member has recorded it and turned its gates on. The lag is unbounded
+    /// meanwhile.
+    /// </remarks>
     public TimeSpan? Lag => node.View.Standby != StandbyState.None ? AgeOf(_freshAt)
         : node.Map.IsStandby(Self) ? TimeSpan.MaxValue
         : null;
 
-    /// <summary>The exchange with the other standby members.</summary>
+    /// <summary>The dependency queries to and from the other standby members.</summary>
     public RegionQuestions Questions { get; } = new(node);
 
     /// <summary>Where the replicas of the region are, by this member's map.</summary>
@@ -54,14 +58,16 @@ internal sealed class StandbyWatch(NodeCore node)
 
     private long IdleTime => Math.Clamp(IdleMilliseconds, MinIdleTimeouts * Timeout, MaxIdleTimeouts * Timeout);
 
-    private ShardId[] Halves =>
-        [.. Replicas.Where(one => !IsUnfit(one) && one.Splits.IsOpen).Select(static one => one.Splits.LastChild)];
+    private ShardId[] UntrimmedChildren =>
+        [.. Replicas.Where(one => !IsHaltedOrVoting(one) && one.Splits.IsOpen)
+            .Select(static one => one.Splits.LastChild)];
 
     private NodeId Self => node.Config.Node;
 
     private IEnumerable<Replica> Replicas => node.Replicas.Where(static replica => !replica.IsTombstoned);
 
-    // Volumes take no part in transactions.
+    // The replicas that must be consistent with each other. Volumes (shards of object data) take no part in
+    // transactions.
     private IEnumerable<Replica> Gated => Replicas.Where(static one => one is { Volume: null, KnowsNoMembers: false });
 
     /// <summary>Reads the member's file, before its replicas open.</summary>
@@ -76,7 +82,7 @@ internal sealed class StandbyWatch(NodeCore node)
         else if (node.Config.Placement is { StandsBy: true }) { Enroll(); }
     }
 
-    /// <summary>A replica's gate waits for another shard.</summary>
+    /// <summary>Records that a replica's <see cref="StandbyGate"/> waits for another shard.</summary>
     public void Await(ShardId shard) => _waiting.Add(shard);
 
     /// <summary>Retries the waiting gates and questions, because a replica has applied more entries.</summary>
@@ -91,24 +97,27 @@ internal sealed class StandbyWatch(NodeCore node)
         }
     }
 
-    /// <summary>The state that a recovery can rely on. It needs a control turn.</summary>
+    /// <summary>The state to report to a recovery. It needs a control turn (all data loops paused).</summary>
     public StandbyState Survey() =>
-        _file.State == StandbyState.Consistent && (_file.Generations != Generations() || Replicas.Any(IsUnfit))
+        _file.State == StandbyState.Consistent && (_file.Generations != Generations() || Replicas.Any(IsHaltedOrVoting))
             ? StandbyState.CatchingUp
             : _file.State;
 
-    /// <summary>What a takeover needs to know if the region spreads its shards. It needs a control turn.</summary>
+    /// <summary>
+    /// The status to report for a takeover; null unless the region distributes shards among its members. It needs a
+    /// control turn.
+    /// </summary>
     public RegionSurvey? SurveyRegion()
     {
         if (!Spreads || _file.State == StandbyState.None) { return null; }
-        ulong restsAt = node.View.IsSealing ? RestsAt() : 0;
+        ulong quiescentStateHash = node.View.IsSealing ? QuiescentStateHash() : 0;
         return new(
             [.. Shards.Union(node.Shards).Select(Describe)],
             [.. node.Map.Members.Select(static member => member.Node).Except(Layout.Members)],
-            Shards.Any(shard => Layout.HoldersOf(shard).Count < Layout.Members.Count), restsAt);
+            Shards.Any(shard => Layout.HoldersOf(shard).Count < Layout.Members.Count), quiescentStateHash);
     }
 
-    /// <summary>Tells all members how far the replicas have come, for the planner. It needs a control turn.</summary>
+    /// <summary>Sends the progress of each replica to all members, for the planner. It needs a control turn.</summary>
     public void ReportCopies()
     {
         if (!Spreads || !node.Map.IsStandby(Self)) { return; }
@@ -122,7 +131,7 @@ internal sealed class StandbyWatch(NodeCore node)
         }
     }
 
-    /// <summary>Enough other members have caught up with a shard.</summary>
+    /// <summary>Records that enough other members have caught up with a shard.</summary>
     public void Confirm(FactQuestion question) => _confirmed.Add(question);
 
     /// <summary>Advances the timestamp in a replica's survey to the last time at which it was caught up.</summary>
@@ -136,17 +145,20 @@ internal sealed class StandbyWatch(NodeCore node)
     }
 
     /// <summary>Drops all unapplied entries, unless some can still be applied. It needs a control turn.</summary>
-    /// <param name="restsAt">The <see cref="RegionSurvey.RestsAt"/> with which the whole region rests, or 0.</param>
+    /// <param name="quiescentStateHash">
+    /// The <see cref="RegionSurvey.QuiescentStateHash"/> that the planner saw when no survivor could apply more;
+    /// otherwise 0.
+    /// </param>
     /// <param name="survivors">The members that take over.</param>
-    public void Seal(ulong restsAt, IReadOnlyList<NodeId> survivors)
+    public void Seal(ulong quiescentStateHash, IReadOnlyList<NodeId> survivors)
     {
         Questions.Survivors = survivors;
         if (_file.State is StandbyState.None or StandbyState.Sealed || _rewinding > 0 || !ListsGivenUp()) { return; }
         if (Spreads && !node.View.IsSealing) { node.Publish(node.View with { IsSealing = true }); }
-        ulong own = RestsAt();
-        foreach (ShardId child in Halves) { node.Reconciler.Rebuild(child); }
-        if (own == 0 || (Spreads && own != restsAt)) { return; }
-        Replica[] replicas = [.. Replicas.Where(replica => !IsUnfit(replica))];
+        ulong own = QuiescentStateHash();
+        foreach (ShardId child in UntrimmedChildren) { node.Reconciler.Rebuild(child); }
+        if (own == 0 || (Spreads && own != quiescentStateHash)) { return; }
+        Replica[] replicas = [.. Replicas.Where(replica => !IsHaltedOrVoting(replica))];
         _rewinding = replicas.Length + 1;
         foreach (Replica replica in replicas) { replica.Gate.Rewind(() => replica.Loop.Note(Rewound)); }
         Rewound();
@@ -155,15 +167,17 @@ internal sealed class StandbyWatch(NodeCore node)
     private static ulong GenerationOf(Replica replica) =>
         PlanDraft.TieBreaker(replica.Shard, new(unchecked((replica.Id.Value << 20) + (ulong)replica.Generation)));
 
-    private static string MarkOf(Replica replica) => GenerationOf(replica).ToString("x", CultureInfo.InvariantCulture);
+    private static string GenerationTextOf(Replica replica) =>
+        GenerationOf(replica).ToString("x", CultureInfo.InvariantCulture);
 
-    private bool IsVerified(Replica replica) => _verified.Contains(MarkOf(replica)) && !IsUnfit(replica);
+    private bool IsVerified(Replica replica) =>
+        _verified.Contains(GenerationTextOf(replica)) && !IsHaltedOrVoting(replica);
 
-    private ulong RestsAt()
+    private ulong QuiescentStateHash()
     {
-        bool awaitsHalf = _file.State != StandbyState.Sealed && Halves.Any(
+        bool awaitsChild = _file.State != StandbyState.Sealed && UntrimmedChildren.Any(
             child => (node.Map.Wants(Self, child) && !node.Has(child)) || node.Reconciler.CanRebuild(child));
-        return awaitsHalf || !Replicas.All(replica => IsUnfit(replica) || replica.Gate.IsAtRest)
+        return awaitsChild || !Replicas.All(replica => IsHaltedOrVoting(replica) || replica.Gate.IsAtRest)
             ? 0
             : Replicas.Aggregate(1UL, static (sum, replica) => unchecked(sum + replica.Applied.Value));
     }
@@ -175,11 +189,11 @@ internal sealed class StandbyWatch(NodeCore node)
         {
             Applied = replica.Applied,
             IsVerified = IsVerified(replica),
-            Ungated = IsUnfit(replica) ? replica.Status().LastIndex
+            LastUnchecked = IsHaltedOrVoting(replica) ? replica.Status().LastIndex
                 : IsVerified(replica) ? LogIndex.Zero
-                : replica.Gate.Ungated,
+                : replica.Gate.LastUnchecked,
             Learners = [.. replica.Membership.Learners.Select(id => new ReplicaPlace(id, replica.PlaceOf(id)))],
-            Awaited = replica.Gate.Awaited is { } question && !IsUnfit(replica)
+            Awaited = replica.Gate.Awaited is { } question && !IsHaltedOrVoting(replica)
                 ? (question.Shard, Questions.DeniedAt(question))
                 : default,
         };
@@ -206,8 +220,9 @@ internal sealed class StandbyWatch(NodeCore node)
         if (--_rewinding == 0) { Record(new(StandbyState.Sealed)); }
     }
 
-    // A shard may still have its voters here, shortly after a planned switch.
-    private bool IsUnfit(Replica replica) =>
+    // True if the replica cannot be sealed or verified: it is halted, or its shard still has voters in this region
+    // shortly after a planned switchover.
+    private bool IsHaltedOrVoting(Replica replica) =>
         replica.IsHalted || replica.IsVoter || replica.Members.NodesOfVoters.Any(node.Map.IsStandby);
 
     private bool ListsGivenUp() => node.Map.Members.Any(member => node.GivenUpMembers.Contains(member.Node));
@@ -215,12 +230,17 @@ internal sealed class StandbyWatch(NodeCore node)
     private bool HasBegunSplit() =>
         node.Keyspaces.All.Any(static keyspace => keyspace.Splitting is { Stage: SplitStage.Begun });
 
-    private bool Is(ReplicaPart part) => node.Map.Members.Any(member => member.Node == Self && member.Part == part);
+    private bool HasClusterRole(ReplicaPart part) =>
+        node.Map.Members.Any(member => member.Node == Self && member.Part == part);
 
-    // The region spreads first, so that a new member is not given every shard.
+    // The region is switched to distributing shards before this member registers, so that it is not assigned every
+    // shard.
     private void Enroll()
     {
-        if (_isEnrolling || node.Level < FeatureLevel.StandbyMembers || !Is(ReplicaPart.Learner)) { return; }
+        if (_isEnrolling || node.Level < FeatureLevel.StandbyMembers || !HasClusterRole(ReplicaPart.Learner))
+        {
+            return;
+        }
         bool begins = !Spreads && node.Level >= FeatureLevel.FifthRelease && node.Config.Placement!.SpreadsStandby;
         if (!begins && node.Map.IsStandby(Self)) { return; }
         _isEnrolling = true;
@@ -229,13 +249,14 @@ internal sealed class StandbyWatch(NodeCore node)
 
     private void Check()
     {
-        // While the member replays the map, that may show an earlier role.
+        // While the member replays the cluster group's log, the map may show an earlier role.
         if (node.Find(ShardId.Cluster) is { } keeper && keeper.Status() is var map && map.Applied >= map.Commit)
         {
-            // The planner recognizes a takeover by the seals. Without them, it counts an unborn shard as lost.
+            // Stay sealed until the recovery ends, because the planner recognizes a takeover by that state. It would
+            // otherwise count the child of an unfinished split as lost.
             if (_file.State == StandbyState.Sealed && (ListsGivenUp() || HasBegunSplit())) { return; }
             bool isLeftOut = _file.State == StandbyState.Sealed && keeper.Peers.HearsLeader;
-            if (Is(ReplicaPart.Voter)) { Record(default); }
+            if (HasClusterRole(ReplicaPart.Voter)) { Record(default); }
             else if (_file.State == StandbyState.None || isLeftOut) { Record(new(StandbyState.CatchingUp)); }
         }
 
@@ -246,7 +267,8 @@ internal sealed class StandbyWatch(NodeCore node)
         Measure(shards, asksAll: !Verify(shards) || isWaiting);
     }
 
-    // A read that was requested at some time proves that the replica lacks nothing from before that time.
+    // Measures the lag. A completed ReadIndex round proves that the replica has every write from before the round
+    // began.
     private void Measure(ShardId[] shards, bool asksAll)
     {
         long now = node.Milliseconds;
@@ -260,7 +282,7 @@ internal sealed class StandbyWatch(NodeCore node)
                 bool isElsewhere = Spreads && !node.Map.Wants(Self, shard);
                 next[shard] = isElsewhere ? (Never, LogIndex.Zero) : (freshAt, applied);
                 if (isElsewhere) { continue; }
-                node.Reconciler.Note(shard); // It may wait for a split that a snapshot has overtaken.
+                node.Reconciler.Note(shard); // Its creation may be waiting for a split that a snapshot has skipped.
                 continue;
             }
 
@@ -281,15 +303,16 @@ internal sealed class StandbyWatch(NodeCore node)
             .Min(static one => one.Value.FreshAt);
     }
 
-    // A snapshot skips the gate. What its entries depend on is here once all shards have caught up since.
+    // Returns true if the replicas are consistent across shards. A snapshot bypasses the dependency check, so after one
+    // the member is consistent only once every shard has caught up with its leader.
     private bool Verify(ShardId[] shards)
     {
         var consistent = new StandbyFile(StandbyState.Consistent, Generations())
         {
-            Verified = Spreads ? string.Join(' ', Gated.Select(MarkOf)) : "",
+            Verified = Spreads ? string.Join(' ', Gated.Select(GenerationTextOf)) : "",
         };
         if (_file == consistent) { return true; }
-        bool isSame = _verifying.Generations == consistent.Generations && !Replicas.Any(IsUnfit);
+        bool isSame = _verifying.Generations == consistent.Generations && !Replicas.Any(IsHaltedOrVoting);
         _verifying = (consistent.Generations, isSame ? _verifying.Since ?? node.Milliseconds : null);
         if (!isSame) { _confirmed.Clear(); }
         if (Gated.Any(static one => one.Gate.HasUnsavedCommit)) { return false; }
@@ -322,7 +345,7 @@ internal sealed class StandbyWatch(NodeCore node)
         node.Publish(node.View with { Standby = file.State, IsSealing = file.State == StandbyState.Sealed });
     }
 
-    // If the write fails, the next check or order tries again.
+    // Persists the state. If the write fails, the next check or recovery order tries again.
     private void Record(StandbyFile file)
     {
         if (file == _file) { return; }
@@ -338,7 +361,8 @@ internal sealed class StandbyWatch(NodeCore node)
         if (file.State != StandbyState.Consistent) { (_shards, _verifying) = ([], default); }
         Adopt(file);
 
-        // A full member no longer waits for the half of a split, which the old shard may now trim at once.
+        // A full member no longer waits to create a split's child from the parent's files, because the parent may now
+        // delete those rows at once.
         if (file.State == StandbyState.None) { Array.ForEach(Shards, node.Reconciler.Note); }
         node.Report(default, "standby-state", $"state={file.State.ToString().ToLowerInvariant()}");
     }
