@@ -2,19 +2,27 @@ using System.Collections.Immutable;
 
 namespace Quorate.Core;
 
-/// <summary>Identifies the copy of the cluster's users that a keyspace has applied. Immutable.</summary>
-/// <param name="Sequence">The number of copies that the keyspace has applied.</param>
-/// <param name="Digest">A hash of the last copy, which its sender computed.</param>
-/// <param name="IsLocked">True if that copy closes the keyspace to anonymous clients.</param>
+/// <summary>
+/// The version of the cluster's users and permissions that a keyspace has. Users are managed centrally, and each
+/// keyspace receives copies of them through its own log, so that it can authorize requests locally. Immutable.
+/// </summary>
+/// <param name="Sequence">The number of updates that the keyspace has applied.</param>
+/// <param name="Digest">A hash of the current copy, computed by the member that proposed it.</param>
+/// <param name="IsLocked">
+/// True if that copy has the cluster-wide lock, which closes every keyspace to anonymous clients.
+/// </param>
 public sealed record AccessMark(ulong Sequence, UInt128 Digest, bool IsLocked)
 {
-    /// <summary>The mark of a keyspace that has no copy.</summary>
+    /// <summary>The version of a keyspace that has not received any users.</summary>
     public static AccessMark None { get; } = new(0, 0, IsLocked: false);
 
-    /// <summary>True if authentication is enabled, by the lock or otherwise. It is neither stored nor sent.</summary>
+    /// <summary>
+    /// True if the keyspace requires authentication, because of the cluster-wide lock or its own settings.
+    /// <see cref="Write"/> does not encode it.
+    /// </summary>
     public bool RequiresLogin { get; init; }
 
-    /// <summary>A hash of each part of the copy, so that the next sender can leave out the unchanged ones.</summary>
+    /// <summary>A hash of each part of the copy, so that the next update can omit the unchanged parts.</summary>
     public ImmutableArray<ulong> Parts { get; init; } = [];
 
     /// <summary>Decodes the output of <see cref="Write"/>.</summary>

@@ -2,8 +2,8 @@ namespace Quorate.Core;
 
 /// <summary>
 /// Fault injection that makes rare but legal behaviour common in simulations, such as a full queue, a batch of one or a
-/// delayed send. A call site may only do what could happen anyway. Production has no instance of this class, so no site
-/// fires there.
+/// delayed send. A call site must inject only behaviour that could also occur in production. Production has no instance
+/// of this class, so no site fires there.
 /// </summary>
 /// <remarks>
 /// As in FoundationDB's BUGGIFY, a quarter of the sites are enabled in each run, and an enabled site fires on a quarter

@@ -2,14 +2,16 @@ namespace Quorate.Core;
 
 /// <summary>Deletes a bounded number of expired rows. It must do the same on every replica.</summary>
 /// <param name="position">Empty at the start of a pass, and otherwise the result of an earlier step.</param>
-/// <param name="clock">The shard's clock.</param>
+/// <param name="clock">The shard's monotonic clock; see <see cref="CommittedCommand.Clock"/>.</param>
 /// <param name="store">The shard's state.</param>
 /// <returns>The position of the next step; empty if the pass is complete.</returns>
 public delegate byte[] CleanupStep(ReadOnlySpan<byte> position, long clock, IStoreWriter store);
 
 /// <summary>
-/// Deletes one type of expired rows, even if no client writes. Unlike a deadline, a cleanup may run late, and the shard
-/// sleeps until it is due. Its properties only tell a leader what to propose, so they may differ between replicas.
+/// A background task that deletes one type of expired rows, even if no client writes. It scans the rows in a pass of
+/// several steps, each of which the leader proposes as a log entry. Unlike a timer
+/// (<see cref="IStateMachine.NextDeadline"/>), a cleanup may run late, and an idle shard need not tick until it is due.
+/// The properties only tell the leader what to propose, so they may differ between replicas.
 /// </summary>
 /// <param name="interval">The minimum number of milliseconds between two passes.</param>
 /// <param name="step">Deletes rows, and calls <see cref="Expect"/> for those that it keeps.</param>
@@ -35,7 +37,8 @@ public sealed class Cleanup(long interval, CleanupStep step)
     /// <summary>Applies a step that a leader has proposed.</summary>
     public void Apply(ReadOnlySpan<byte> position, long clock, IStoreWriter store)
     {
-        // Only a pass without a gap sees all rows.
+        // A new pass recomputes Due from the rows that it keeps. If a step does not continue where the last one ended,
+        // the pass may have missed rows, so another pass is due at once.
         if (position.IsEmpty) { Due = null; }
         else if (!position.SequenceEqual(Position.Span)) { Expect(clock); }
         Position = step(position, clock, store);

@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 
 namespace Quorate.Core;
 
-/// <summary>The placement map's record of encryption at rest.</summary>
+/// <summary>
+/// The cluster's state of encryption at rest. It is replicated as part of the <see cref="PlacementTable"/>.
+/// </summary>
 /// <param name="Members">The members that have reported that they encrypt. Empty once encryption is required.</param>
 /// <param name="IsRequired">True once all members encrypt. It never becomes false again.</param>
 public sealed record ClusterEncryption(ImmutableSortedSet<NodeId> Members, bool IsRequired)

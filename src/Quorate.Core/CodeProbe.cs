@@ -5,8 +5,8 @@ namespace Quorate.Core;
 /// project declares its probes as static fields of a class <c>Probes</c>, where the simulator finds them.
 /// </summary>
 /// <remarks>
-/// Any thread may hit a probe. Concurrent hits may count as one, which is harmless because only zero matters. A probe
-/// has no other effect.
+/// Any thread may call <see cref="Hit"/>. The counter is not atomic, so concurrent hits may count as one. That is
+/// harmless, because what matters is whether a path ran at all.
 /// </remarks>
 /// <param name="name">A description in the form "component: what happened".</param>
 public sealed class CodeProbe(string name)

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace Quorate.Core;
 
 /// <summary>A key on which transactions have conflicted with a lock or failed a condition.</summary>
-/// <param name="Hash">The hash of its lock's whole name.</param>
+/// <param name="Hash">The hash of the untruncated name by which the lock table identifies the key.</param>
 /// <param name="Name">The first <see cref="Contention.MaxNameBytes"/> bytes of that name.</param>
 /// <param name="IsCut">True if the name was truncated.</param>
 /// <param name="Since">The Unix time of the first conflict, in milliseconds.</param>
@@ -20,8 +20,8 @@ public sealed record ContendedKey(UInt128 Hash, ImmutableArray<byte> Name, bool 
 }
 
 /// <summary>
-/// The keys of a shard that had the latest conflicts, for the console. Each replica keeps its own record in memory, and
-/// no command reads it. It is immutable, so any thread may read it.
+/// The keys of a shard on which transactions conflicted most recently, for display in the web console. Each replica
+/// keeps its own record in memory, and it does not affect replicated state. It is immutable, so any thread may read it.
 /// </summary>
 public sealed class Contention
 {
@@ -50,7 +50,7 @@ public sealed class Contention
     /// <summary>Returns the record with one more conflict.</summary>
     /// <param name="name">The name of the key's lock.</param>
     /// <param name="hash">The hash of the name.</param>
-    /// <param name="isLocked">True for a lock, and false for a false condition.</param>
+    /// <param name="isLocked">True if the key was locked, and false if a condition on it failed.</param>
     /// <param name="now">The Unix time in milliseconds.</param>
     public Contention With(ReadOnlySpan<byte> name, UInt128 hash, bool isLocked, long now)
     {

@@ -7,7 +7,8 @@ using System.Runtime.Intrinsics.X86;
 namespace Quorate.Core;
 
 /// <summary>
-/// CRC-32C (Castagnoli, RFC 3720 B.4): the checksum of every record, block and frame. "123456789" gives e3069283.
+/// CRC-32C (Castagnoli, RFC 3720 B.4): the checksum of log records, table blocks and network frames. "123456789" gives
+/// e3069283.
 /// </summary>
 public static class Crc32C
 {
@@ -65,8 +66,9 @@ public static class Crc32C
         return first ^ second;
     }
 
-    // The instruction takes three cycles, but a new one can start in each cycle, so four lanes keep it busy. In the
-    // native binary, BitOperations would test for the instruction at each word.
+    // The CRC32 instruction has a latency of three cycles, but a new one can start in each cycle. Four independent
+    // checksums (lanes) therefore keep the CPU busy, and are combined at the end. The intrinsic is called directly,
+    // because in an AOT build BitOperations would check for CPU support at each word.
     private static uint AppendStripe(uint crc, ReadOnlySpan<ulong> words)
     {
         int lane = words.Length / Lanes;
@@ -103,7 +105,7 @@ public static class Crc32C
     {
         if (Sse42.IsSupported && Pclmulqdq.IsSupported)
         {
-            // The checksum instruction reduces the upper 32 powers of the product.
+            // The CRC32 instruction reduces the product's 32 highest-degree terms modulo the polynomial.
             ulong wide = Pclmulqdq.CarrylessMultiply(
                 Vector128.CreateScalar((ulong)a), Vector128.CreateScalar((ulong)b), 0).ToScalar() << 1;
             return Sse42.Crc32(0u, unchecked((uint)wide)) ^ (uint)(wide >> 32);

@@ -3,7 +3,8 @@ using System.Collections.Immutable;
 namespace Quorate.Core;
 
 /// <summary>
-/// The position at which a <see cref="HistoryEpoch"/> began, in a sequence whose positions may be reused.
+/// The position, such as a Kafka offset, at which a <see cref="HistoryEpoch"/> began. After a restore or a recovery,
+/// positions may be assigned a second time, and the epoch tells the two uses apart.
 /// </summary>
 /// <param name="Epoch">The epoch's <see cref="HistoryEpoch.Number"/>.</param>
 /// <param name="Position">The first position that belongs to it.</param>
@@ -27,7 +28,7 @@ public readonly record struct EpochStart(int Epoch, long Position)
         return epoch;
     }
 
-    /// <summary>Reads starts up to the end of a value.</summary>
+    /// <summary>Decodes a list of epoch starts that extends to the end of the input.</summary>
     public static ImmutableArray<EpochStart> ReadAll(ref ByteReader reader)
     {
         ImmutableArray<EpochStart> starts = [];
@@ -39,7 +40,10 @@ public readonly record struct EpochStart(int Epoch, long Position)
         return starts;
     }
 
-    /// <summary>Writes starts as the end of a value. Each is: epoch varuint | position varuint.</summary>
+    /// <summary>
+    /// Encodes a list of epoch starts without a count, so it must be the last field. Each item is: epoch varuint |
+    /// position varuint.
+    /// </summary>
     public static void WriteAll(ByteWriter writer, ImmutableArray<EpochStart> starts)
     {
         foreach (EpochStart start in starts)

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Quorate.Core;
 
-/// <summary>The progress of a shard split, as reported to the placement map.</summary>
+/// <summary>The progress of a shard split, as recorded in the cluster's metadata.</summary>
 public enum SplitStage : byte
 {
     /// <summary>The split is requested. The parent shard may already have applied it.</summary>
@@ -19,14 +19,15 @@ public enum SplitStage : byte
 
     /// <summary>
     /// The parent permanently rejected the split, because its membership was changing or its state cannot be split. The
-    /// map removes the split.
+    /// record of the split is then removed.
     /// </summary>
     Refused = 4,
 }
 
 /// <summary>
-/// A request from the leader of a growing keyspace's first shard to the placement map. The values are stored in the
-/// log.
+/// A step in splitting a keyspace until it has the number of shards that an operator requested
+/// (<see cref="Keyspace.WantedShards"/>). The leader of its first shard proposes the steps to the cluster's metadata.
+/// The values are stored in the log.
 /// </summary>
 public enum GrowthStep : byte
 {
@@ -36,7 +37,9 @@ public enum GrowthStep : byte
     /// <summary>Begin the next split, or end the growth if there are enough shards.</summary>
     Advance = 1,
 
-    /// <summary>Place the first shard on all members, because it has dropped the rows of the others.</summary>
+    /// <summary>
+    /// Give every member a replica of the first shard, now that it has dropped the rows that moved to other shards.
+    /// </summary>
     PlaceEverywhere = 2,
 
     /// <summary>End the growth, because the state cannot be split.</summary>
@@ -44,13 +47,14 @@ public enum GrowthStep : byte
 }
 
 /// <summary>
-/// A split, in which a shard hands the upper part of its slots to a new shard. Its parameters are fixed when it begins.
+/// A split, in which a shard hands the upper part of its range of hash slots to a new shard. Its parameters are fixed
+/// when it begins.
 /// </summary>
 /// <param name="Parent">The shard that is split.</param>
 /// <param name="Child">The new shard and its initial slots.</param>
 /// <param name="Voters">
 /// The child's initial voters, on the nodes of the parent's voters. Empty once they all have their initial state,
-/// unless the cluster has standby members, which may apply the split much later.
+/// unless the cluster has standby members (learners in another region), which may apply the split much later.
 /// </param>
 public sealed record GroupSplit(ShardId Parent, KeyspaceGroup Child, ImmutableArray<ReplicaPlace> Voters)
 {
@@ -62,12 +66,13 @@ public sealed record GroupSplit(ShardId Parent, KeyspaceGroup Child, ImmutableAr
 public interface ISplitMachine
 {
     /// <summary>
-    /// The approximate percentage of an unsharded state that has been moved into slot order. It stays at 100 once it
-    /// gets there. The machine can then be split as if it owned all slots, and that split makes it sharded.
+    /// The progress, in percent, of converting an unsharded state to the sharded layout, in which each row's key begins
+    /// with its hash slot. It stays at 100 once it gets there. The machine can then be split as if it owned all slots,
+    /// and that split makes it sharded.
     /// </summary>
     int ConvertedPercent => 100;
 
-    /// <summary>Moves a bounded number of rows into their slots. The machine stays unsharded.</summary>
+    /// <summary>Converts a bounded number of rows to the sharded layout. The machine stays unsharded.</summary>
     void ConvertRows(in CommittedCommand command, IStoreWriter store)
     {
     }
@@ -95,7 +100,7 @@ public interface ISplitMachine
 
     /// <summary>
     /// Gives up all slots from <paramref name="slot"/> on. Their rows stay in the store, but the machine never reads
-    /// them again. The host reopens the machine afterwards.
+    /// them again. The replica calls <see cref="IStateMachine.Open"/> again afterwards.
     /// </summary>
     /// <returns>The rows that the child's machine needs in addition to the rows of those slots.</returns>
     ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store);

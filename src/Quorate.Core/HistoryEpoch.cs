@@ -1,10 +1,14 @@
 namespace Quorate.Core;
 
 /// <summary>
-/// The start of a shard's current history. A restore or a recovery from quorum loss may discard entries whose
-/// identifiers clients still hold, so the host then begins a new epoch. See Epochs.md in Quorate.Replication.
+/// A generation of a shard's history. A restore or a recovery from quorum loss may discard entries whose identifiers
+/// (such as revisions or lease ids) clients still hold. The shard then begins a new epoch, in which counters continue
+/// above all earlier values. See Epochs.md in Quorate.Replication.
 /// </summary>
-/// <remarks>A machine reads it when it is opened, and a door reads it from a view.</remarks>
+/// <remarks>
+/// The epoch is a row in the shard's store. State machines read it when they are opened, and protocol servers read it
+/// from a snapshot.
+/// </remarks>
 /// <param name="Milliseconds">The Unix time at which the epoch began, or 0 for a shard's first epoch.</param>
 public readonly record struct HistoryEpoch(long Milliseconds)
 {
@@ -16,23 +20,24 @@ public readonly record struct HistoryEpoch(long Milliseconds)
     private const long Latest = (OriginSeconds + int.MaxValue) * 1000;
 
     /// <summary>
-    /// The key of the host's record. Its value is the time and <see cref="Clock"/>, as varuints. While an epoch is due,
-    /// it is 0 and the time that the epoch must follow.
+    /// The key of the epoch's row. Its value is two varuints: <see cref="Milliseconds"/> and <see cref="Clock"/>. While
+    /// a new epoch is required but has not begun, they are 0 and a Unix time after which it must begin.
     /// </summary>
     public static ReadOnlySpan<byte> Key => [0, (byte)'E'];
 
-    /// <summary>The shard's clock when the epoch began.</summary>
+    /// <summary>The shard's monotonic clock (<see cref="CommittedCommand.Clock"/>) when the epoch began.</summary>
     public long Clock { get; init; }
 
-    /// <summary>True in a shard that was never restored or recovered.</summary>
+    /// <summary>True if no restore or recovery has begun a new epoch in the shard.</summary>
     public bool IsFirst => Milliseconds == 0;
 
     /// <summary>A number of 31 bits that rises with every epoch; 0 for the first.</summary>
     public int Number => IsFirst ? 0 : (int)((Milliseconds / 1000) - OriginSeconds);
 
     /// <summary>
-    /// The value from which counters continue: the epoch's start in microseconds. No counter advances by a million per
-    /// second, so no earlier epoch has reached it. It is below 2^53, so JavaScript clients represent it exactly.
+    /// The value from which counters continue: the epoch's start in microseconds. Counters are assumed to advance by
+    /// less than a million per second, so no earlier epoch has reached it. It is below 2^53, so JavaScript clients
+    /// represent it exactly.
     /// </summary>
     public long FirstId => Milliseconds * 1000;
 
@@ -40,10 +45,12 @@ public readonly record struct HistoryEpoch(long Milliseconds)
     public static HistoryEpoch Read(IStoreReader store) =>
         ReadRecord(store) is ( > 0 and long time, long clock) ? new(time) { Clock = clock } : default;
 
-    /// <summary>Returns the time that a due epoch must follow; null if none is due.</summary>
+    /// <summary>
+    /// If a new epoch is required, returns the Unix time after which it must begin. Otherwise returns null.
+    /// </summary>
     public static long? ReadDue(IStoreReader store) => ReadRecord(store) is (0, long after) ? after : null;
 
-    /// <summary>Records that an epoch is due, which must follow a Unix time.</summary>
+    /// <summary>Records that a new epoch is required, and must begin after the given Unix time.</summary>
     public static void WriteDue(IStoreWriter store, long after) => WriteRecord(store, 0, after);
 
     /// <summary>Returns the next identifier of a counter, which is at least <see cref="FirstId"/>.</summary>
@@ -64,7 +71,7 @@ public readonly record struct HistoryEpoch(long Milliseconds)
     public HistoryEpoch Next(long now, long clock = 0, long after = 0) =>
         new(Math.Clamp(Math.Max(now, Math.Max(ReachedAt(clock), after) + 1000), Earliest, Latest)) { Clock = clock };
 
-    /// <summary>Writes the host's record.</summary>
+    /// <summary>Writes the epoch's row.</summary>
     public void Write(IStoreWriter store) => WriteRecord(store, Milliseconds, Clock);
 
     private static (long, long)? ReadRecord(IStoreReader store)

@@ -4,7 +4,10 @@ namespace Quorate.Core;
 /// The hybrid logical timestamp that a leader puts on an entry (Kulkarni et al., "Logical Physical Clocks", 2014). It
 /// exceeds the previous entry's timestamp, unless that one was too far in the future.
 /// </summary>
-/// <param name="Value">The agreed Unix time in milliseconds, shifted left by 16 bits, plus a counter.</param>
+/// <param name="Value">
+/// The Unix time in milliseconds, shifted left by 16 bits, plus a counter. The leader uses the time on which a majority
+/// of the members' clocks agree.
+/// </param>
 public readonly record struct HybridTime(ulong Value) : IComparable<HybridTime>
 {
     /// <summary>Milliseconds since the Unix epoch.</summary>

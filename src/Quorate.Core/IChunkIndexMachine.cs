@@ -1,8 +1,15 @@
 namespace Quorate.Core;
 
-/// <summary>A state machine whose commands refer to chunks in volumes. Chunks reach a member outside the log.</summary>
+/// <summary>
+/// A state machine that indexes chunks, which are the pieces of large values such as S3 objects. Chunks are stored as
+/// files in separate shards (<see cref="KeyspaceVolume"/>) and are not sent through the log, so commands only refer to
+/// them.
+/// </summary>
 public interface IChunkIndexMachine : IStateMachine
 {
-    /// <summary>Appends the chunks that a command adds, in a form that the kind's door reads. Reads no state.</summary>
+    /// <summary>
+    /// Writes the references to the chunks that a command adds. The encoding is private to this keyspace type, whose
+    /// protocol server decodes it. Reads no state.
+    /// </summary>
     void WriteChunks(ReadOnlySpan<byte> command, ByteWriter chunks);
 }

@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace Quorate.Core;
 
 /// <summary>
-/// A state machine that also stores the cluster's metadata: its members and keyspaces. The hosts on all nodes act on
-/// that metadata.
+/// A state machine that also stores the cluster's metadata: its members and keyspaces. Every node watches that
+/// metadata, and creates or deletes its replicas accordingly.
 /// </summary>
 public interface IClusterMachine
 {
@@ -15,8 +15,8 @@ public interface IClusterMachine
     bool ChangesMembers(ReadOnlySpan<byte> command);
 
     /// <summary>
-    /// True if <see cref="JudgeMembers"/> must see the command's effect. The command then waits in the same queue as
-    /// membership changes.
+    /// True if the command changes state on which <see cref="JudgeMembers"/> depends. The leader then serializes it
+    /// with the membership changes.
     /// </summary>
     bool BindsMembers(ReadOnlySpan<byte> command) => false;
 
@@ -38,7 +38,7 @@ public interface IClusterMachine
     MemberVerdict Expel(NodeId member);
 
     /// <summary>
-    /// The current keyspaces, from which hosts create and delete shards. It is a new object whenever
+    /// The current keyspaces, from which nodes create and delete shards. It is a new object whenever
     /// <see cref="IStateMachine.Open"/> or <see cref="IStateMachine.Apply"/> has changed the list.
     /// </summary>
     KeyspaceList Keyspaces { get; }

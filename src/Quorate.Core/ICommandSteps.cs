@@ -7,13 +7,15 @@ namespace Quorate.Core;
 /// <remarks>Replicas may pause at different points, so neither the state nor the reply may depend on pauses.</remarks>
 public interface ICommandSteps
 {
-    /// <summary>The work of one step. A unit is about a microsecond: one row, or one KiB.</summary>
+    /// <summary>
+    /// The amount of work to do in one step. One unit is one row or one KiB, which takes about a microsecond.
+    /// </summary>
     int StepWork { get; }
 
     /// <summary>
-    /// Hands the remaining work of a command to the host. This must be the last action of
-    /// <see cref="IStateMachine.Apply"/>. The work may keep using the store and the reply. The host applies nothing
-    /// else to this machine until it completes.
+    /// Hands the remaining work of a command to the host, which is the replica that runs the machine. This must be the
+    /// last action of <see cref="IStateMachine.Apply"/>. The work may keep using the store and the reply. The host
+    /// applies nothing else to this machine until it completes.
     /// </summary>
     void Defer(Action rest);
 
@@ -27,8 +29,8 @@ public interface ICommandSteps
 }
 
 /// <summary>
-/// Work with a stack of its own that can be suspended. Either the owner or the work runs, never both, so a fiber is as
-/// deterministic as a call. Disposing of an unfinished fiber unwinds the work.
+/// A stackful coroutine. Either its owner or its work runs, never both, so a fiber is as deterministic as a function
+/// call. Disposing of an unfinished fiber unwinds its stack.
 /// </summary>
 public interface IFiber : IDisposable
 {

@@ -1,12 +1,18 @@
 namespace Quorate.Core;
 
-/// <summary>A shard's statistics of cross-shard transactions.</summary>
+/// <summary>
+/// A shard's statistics of cross-shard transactions. They use two-phase commit, and a transaction's work on one shard
+/// is called a part. See Transactions/DESIGN.md in Quorate.StateMachines.
+/// </summary>
 /// <param name="Prepared">The parts that hold locks and wait for a decision.</param>
 /// <param name="Locks">The locks of those parts.</param>
 /// <param name="Records">The commit records that the shard keeps as a coordinator.</param>
 public readonly record struct TransactionCounts(int Prepared, int Locks, long Records)
 {
-    /// <summary>The shard's clock at the last review. Reviews happen twice a second while there is work.</summary>
+    /// <summary>
+    /// The shard's clock at the last review, which is the periodic check of the age of unfinished transactions. It runs
+    /// twice a second while there are any.
+    /// </summary>
     public long ReviewedAt { get; init; }
 
     /// <summary>The parts that were older than 2 s at the last review. Recovery asks for their outcome.</summary>
@@ -15,46 +21,68 @@ public readonly record struct TransactionCounts(int Prepared, int Locks, long Re
     /// <summary>The parts that were older than 10 s at the last review.</summary>
     public int Overdue { get; init; }
 
-    /// <summary>The gates that are closed.</summary>
+    /// <summary>
+    /// The number of active barriers (gates) that reject new parts, so that existing locks are released. Blocked
+    /// requests, splits, backups and keyspace deletions set them.
+    /// </summary>
     public int ClosedGates { get; init; }
 
-    /// <summary>True while the shard refuses all new parts for a moment, so that its locks drain.</summary>
+    /// <summary>
+    /// True while the shard refuses all new parts for a moment, so that all locks are released. See
+    /// <see cref="IShardTransactions.BeginDrain"/>.
+    /// </summary>
     public bool IsDraining { get; init; }
 
-    /// <summary>The parts whose results at commit differed from their trial run, since the node started.</summary>
+    /// <summary>
+    /// The parts whose results at commit differed from those computed when they were prepared, since the node started.
+    /// </summary>
     public long Mismatches { get; init; }
 
     /// <summary>The keys with the latest conflicts; null if the replica has seen none.</summary>
     public Contention? Contention { get; init; }
 }
 
-/// <summary>A statement about a shard's state, which stays true once it is true.</summary>
-/// <param name="Applied">The shard has applied this entry.</param>
-/// <param name="Step">If it is not 0, <see cref="IShardTransactions.HasStep"/> also holds.</param>
-/// <param name="Driver">The driver of the step's attempt.</param>
-/// <param name="Sequence">The number of that attempt.</param>
+/// <summary>
+/// A condition on another shard's progress, for which a standby replica waits before it applies a command. Standby
+/// replicas are learners in a second region. They apply the steps of a transaction in order across shards, so that a
+/// failover keeps it atomic. Once the condition holds, it stays true.
+/// </summary>
+/// <param name="Applied">The index that the shard must have applied.</param>
+/// <param name="Step">
+/// A code for the step of two-phase commit that the shard must also have applied, or 0 for none. See
+/// <see cref="IShardTransactions.HasStep"/>.
+/// </param>
+/// <param name="Driver">The id of the driver, which runs the transaction on the member that received it.</param>
+/// <param name="Sequence">The driver's sequence number for this attempt at the transaction.</param>
 public readonly record struct ShardFact(LogIndex Applied, byte Step = 0, ulong Driver = 0, ulong Sequence = 0);
 
 /// <summary>Access to the standby region's replicas of the other shards.</summary>
 public interface IOtherShards
 {
-    /// <summary>True if the fact holds on the shard's replica, or if waiting for it is pointless.</summary>
+    /// <summary>
+    /// True if the condition holds on the shard's standby replica, or if the caller need not wait for it, for example
+    /// because the shard was deleted.
+    /// </summary>
     bool Shows(ShardId shard, ShardFact fact);
 }
 
-/// <summary>What the host of a state machine needs to know about the machine's transactions.</summary>
+/// <summary>
+/// The interface through which a replica inspects and controls its state machine's cross-shard transactions.
+/// </summary>
 public interface IShardTransactions
 {
     /// <summary>The current counts.</summary>
     TransactionCounts Counts { get; }
 
-    /// <summary>When the last gate that pauses writes opens, by the shard's clock; 0 if there is none.</summary>
+    /// <summary>
+    /// The time, by the shard's clock, until which a backup has paused writes; 0 if there is no such pause.
+    /// </summary>
     long WritesPausedUntil { get; }
 
-    /// <summary>Records that an entry applies a plain write although such a gate is closed.</summary>
+    /// <summary>Records that an entry has applied a non-transactional write during such a pause.</summary>
     void NoteWrite(LogIndex entry, IStoreWriter store);
 
-    /// <summary>The urgency of a transaction command; null for any other command. Reads no state.</summary>
+    /// <summary>The admission class of a transaction command; null for any other command. Reads no state.</summary>
     CommandUrgency? UrgencyOf(ReadOnlySpan<byte> command);
 
     /// <summary>
@@ -62,16 +90,22 @@ public interface IShardTransactions
     /// </summary>
     bool NeedsQuota(ReadOnlySpan<byte> command);
 
-    /// <summary>False if the command follows a step of its transaction that another shard has yet to apply.</summary>
+    /// <summary>
+    /// False if a standby replica must delay the command, because it depends on an earlier step of its transaction that
+    /// another shard has not applied yet.
+    /// </summary>
     /// <param name="command">Any committed command that is about to be applied.</param>
     /// <param name="store">The shard's state before the command's entry.</param>
     /// <param name="others">The other shards.</param>
     bool IsInTurn(ReadOnlySpan<byte> command, IStoreReader store, IOtherShards others);
 
-    /// <summary>True if a view of this shard contains the step that another shard waits for. Thread-safe.</summary>
+    /// <summary>True if a snapshot of this shard contains the step that another shard waits for. Thread-safe.</summary>
     bool HasStep(ShardFact fact, IReadView view);
 
-    /// <summary>Refuses new parts for 2 s, unless a part is stale: then the locks would not drain anyway.</summary>
+    /// <summary>
+    /// Rejects new parts for 2 s, so that all locks are released. It does nothing if a part is already older than 2 s,
+    /// because that part's locks would probably outlast the pause.
+    /// </summary>
     void BeginDrain(long clock, IStoreWriter store);
 
     /// <summary>Accepts new parts again.</summary>

@@ -20,7 +20,8 @@ public readonly ref struct CommittedCommand
     public LogIndex Index { get; }
 
     /// <summary>
-    /// The agreed time at which the leader created the entry. It can move backward if the clocks were ahead.
+    /// The time at which the leader created the entry, according to a majority of the members' wall clocks. It can move
+    /// backward if the clocks were ahead.
     /// </summary>
     public HybridTime StampedAt { get; }
 
@@ -42,7 +43,7 @@ public readonly ref struct CommittedCommand
     public int MostAtOnce { get; init; } = int.MaxValue;
 
     /// <summary>
-    /// True if a caller on this node waits for the reply. Otherwise the host keeps only a short reply, to answer a
+    /// True if a caller on this node waits for the reply. Otherwise the replica keeps only a short reply, to answer a
     /// retry, so the machine may leave a reply empty if it would exceed <see cref="ShortReplyBytes"/>. Only the
     /// requesting member then pays for a large reply, and log replay builds none.
     /// </summary>
@@ -78,15 +79,16 @@ public readonly ref struct CommittedCommand
 /// store. All its state is in the store, and <see cref="Open"/> rebuilds what it keeps in memory.
 /// </summary>
 /// <remarks>
-/// Commands and keys that begin with byte 0 are reserved for the host. Every method that takes a command, except
-/// <see cref="Apply"/>, also receives the host's commands.
+/// The host is the replica that runs the machine. It publishes the machine's writes from time to time, which makes them
+/// visible to readers. Commands and keys that begin with byte 0 are reserved for the host. Every method that takes a
+/// command, except <see cref="Apply"/>, also receives the host's commands.
 /// </remarks>
 public interface IStateMachine
 {
     /// <summary>
-    /// Sets the slots that the shard owned when it was created. The host calls it first, unless the shard has the whole
-    /// keyspace. The machine rejects commands for other slots when it applies them. If its stored state records fewer
-    /// slots after a split, that record takes precedence.
+    /// Sets the hash slots that the shard owned when it was created. The host calls it first, unless the shard has the
+    /// whole keyspace. The machine rejects commands for other slots when it applies them. If its stored state records
+    /// fewer slots after a split, that record takes precedence.
     /// </summary>
     void Hold(SlotRange slots)
     {
@@ -115,9 +117,10 @@ public interface IStateMachine
     bool IsUnfinished => false;
 
     /// <summary>
-    /// The size of the last command's reply, which every replica must count alike. Replies stay in memory until their
-    /// entry is published, so the host skips the rest of an entry whose replies are large, and the members send those
-    /// commands again. A machine whose clients rely on the order of concurrent commands must return 0.
+    /// The size of the last command's reply, which must be the same on every replica. Replies stay in memory until
+    /// their entry is published. Once an entry's replies exceed a limit, the host therefore skips its remaining
+    /// commands, and their proposers retry them. A machine whose clients rely on the order of concurrent commands must
+    /// return 0.
     /// </summary>
     long ReplyBytes => 0;
 
@@ -149,7 +152,9 @@ public interface IStateMachine
     /// <param name="command">The command. One that the machine cannot decode is ordinary.</param>
     CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) => CommandUrgency.Ordinary;
 
-    /// <summary>True if the machine's protocol enforces the quota by an alarm, so the host does not.</summary>
+    /// <summary>
+    /// True if the machine enforces the storage quota itself, like etcd with its NOSPACE alarm. The host then does not.
+    /// </summary>
     bool HasQuotaAlarm => false;
 
     /// <summary>True if the host refuses this command while the keyspace is over its quota. Reads no state.</summary>
@@ -170,7 +175,8 @@ public interface IStateMachine
     long? NextDeadline => null;
 
     /// <summary>
-    /// The cleanups that delete expired rows without a deadline. The log identifies each by its index in this list.
+    /// The background tasks that delete expired rows whose removal may be late. The log identifies each by its index in
+    /// this list.
     /// </summary>
     ImmutableArray<Cleanup> Cleanups => [];
 
@@ -187,17 +193,23 @@ public interface IStateMachine
     }
 
     /// <summary>
-    /// Names the last entry that the state includes, after a snapshot and whenever views advance. Replicas get it at
-    /// different entries, so no state may depend on it.
+    /// Reports the last applied index whenever the host publishes the state, including after a snapshot. Replicas
+    /// publish at different entries, so replicated state must not depend on this call.
     /// </summary>
     void NoteApplied(LogIndex index, IStoreReader store)
     {
     }
 
-    /// <summary>True if a leader must propose a <see cref="ReachNotice"/> when it may have lost a member.</summary>
+    /// <summary>
+    /// True if a leader must propose a <see cref="ReachNotice"/> when it is elected, and whenever a member becomes
+    /// unreachable.
+    /// </summary>
     bool WatchesMembers => false;
 
-    /// <summary>Returns the command that reports that all members but these may have failed. Reads no state.</summary>
+    /// <summary>
+    /// Returns a command that tells the machine which members are reachable. All others may have failed. Reads no
+    /// state.
+    /// </summary>
     ReadOnlyMemory<byte> ReachNotice(IEnumerable<NodeId> reachable) => default;
 
     /// <summary>True if leaders must record outages in the log, for <see cref="NoteOutage"/>.</summary>
@@ -235,8 +247,8 @@ public interface IStateMachine
     KeyspaceList Keyspaces => (this as IClusterMachine)?.Keyspaces ?? KeyspaceList.Empty;
 
     /// <summary>
-    /// The version of the cluster's users that this machine has applied. While the cluster is locked, the host serves a
-    /// keyspace only if this mark is locked too.
+    /// The version of the cluster's users that this machine has applied. While the cluster-wide lock against anonymous
+    /// clients is set, the host serves a keyspace only if this version includes that lock.
     /// </summary>
     AccessMark Access => AccessMark.None;
 
@@ -250,8 +262,8 @@ public interface IStateMachine
     void Finish(IStoreWriter store);
 
     /// <summary>
-    /// The number of leading bytes of a key that go into the tables' filters. See
-    /// <see cref="IStoreReader.TryGetFirst"/>.
+    /// The number of leading bytes of a key that go into the SST files' filters, as with RocksDB's prefix extractor.
+    /// See <see cref="IStoreReader.TryGetFirst"/>.
     /// </summary>
     int FilterPrefixLength(ReadOnlySpan<byte> key);
 
@@ -271,15 +283,17 @@ public interface IStateMachine
     ulong WrittenAt(ReadOnlySpan<byte> key) => 0;
 
     /// <summary>
-    /// True if the key's value is large, and rarely changed or read. The engine then writes it to a value file once,
-    /// and compactions move only a reference. The result must depend on the key alone, and never change. Builds without
-    /// value files cannot open such a store, so only machines that those builds lack may use this.
+    /// True if the key's value is large, and rarely changed or read. The engine then writes it once to a value file (a
+    /// blob file, in RocksDB's terms), and compactions move only a reference. The result must depend on the key alone,
+    /// and never change. Older releases cannot open a store that has value files, so only machine types that those
+    /// releases do not have may use this.
     /// </summary>
     bool IsBulk(ReadOnlySpan<byte> key) => false;
 
     /// <summary>
     /// Allows the engine to keep a large value in a value file, and returns how many of its first bytes must stay in
-    /// the table, as its <see cref="ValueHead"/>. Null forbids it. Jobs call this, so it reads no state.
+    /// the table, as its <see cref="ValueHead"/>. Null keeps the whole value in the table. Background flushes and
+    /// compactions call this, so it must read no state.
     /// </summary>
     int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => null;
 
@@ -325,13 +339,15 @@ public interface IStateMachine
     IShardTransactions? Transactions => null;
 
     /// <summary>
-    /// False if a standby member must not apply one of the machine's own commands yet, because it follows an entry that
-    /// another shard has yet to apply. That entry must have been committed before the command was proposed.
+    /// False if a standby replica (a learner in a second region) must delay one of the machine's own commands, because
+    /// it depends on an entry that another shard has not applied yet. That entry must have been committed before the
+    /// command was proposed.
     /// </summary>
     bool IsInTurn(ReadOnlySpan<byte> command, IOtherShards others) => true;
 
     /// <summary>
-    /// The consistency checks to use below <see cref="FeatureLevel.HostChecks"/>, or null if there are none.
+    /// The machine's own consistency checks, which are used while the cluster's feature level is below
+    /// <see cref="FeatureLevel.HostChecks"/>, or null if there are none.
     /// </summary>
     IOldChecks? OldChecks => null;
 }

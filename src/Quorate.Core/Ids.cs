@@ -79,7 +79,7 @@ public readonly record struct ReplicaId(ulong Value) : IComparable<ReplicaId>
 }
 
 /// <summary>Raft's logical clock (Raft paper, 5.1). 0 is before the first election.</summary>
-/// <param name="Value">Rises by at least one with each election.</param>
+/// <param name="Value">The term number.</param>
 public readonly record struct Term(ulong Value) : IComparable<Term>
 {
     /// <summary>Before the first election.</summary>

@@ -14,7 +14,8 @@ public sealed class InvariantException : Exception
 }
 
 /// <summary>
-/// Assertions that stay enabled in release builds. A failure is a bug in this program, never bad input.
+/// Assertions that stay enabled in release builds. They are meant to detect bugs in this program. Do not use them to
+/// validate input.
 /// </summary>
 public static class Invariant
 {

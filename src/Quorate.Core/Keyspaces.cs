@@ -12,7 +12,10 @@ public readonly record struct ReplicaPlace(ReplicaId Replica, NodeId Node);
 /// <param name="Source">The client's name for the backup, by which a repeated restore skips finished keyspaces.</param>
 public sealed record KeyspaceRestore(ulong Id, ulong Source)
 {
-    /// <summary>True if it has replaced an unused keyspace, whose name it keeps if it is canceled.</summary>
+    /// <summary>
+    /// True if the restore has replaced an unused keyspace. A keyspace of that name then remains if the restore is
+    /// canceled.
+    /// </summary>
     public bool HasReplaced { get; init; }
 
     /// <summary>True once all shards are filled and clients can use the keyspace.</summary>
@@ -26,11 +29,17 @@ public sealed record KeyspaceRestore(ulong Id, ulong Source)
 /// <param name="Name">Unique among existing keyspaces. It may be reused after a deletion.</param>
 /// <param name="Shard">Its first or only shard. The id is never reused, even after a deletion.</param>
 /// <param name="Machine">The id of its state machine in the catalog.</param>
-/// <param name="Voters">The initial voters of each shard, which are the same on every node that creates it.</param>
+/// <param name="Voters">
+/// The initial voters of its first shard and of the other shards in its initial <see cref="Groups"/>. See
+/// <see cref="VotersOf"/> for the rest.
+/// </param>
 /// <param name="QuotaBytes">Its maximum size on each node, or 0 if it has no quota of its own.</param>
 public sealed record Keyspace(string Name, ShardId Shard, int Machine, ImmutableArray<ReplicaPlace> Voters, long QuotaBytes)
 {
-    /// <summary>Its shards in slot order, if it is sharded. Default: empty, so one shard has all keys.</summary>
+    /// <summary>
+    /// Its shards and their ranges of hash slots, in slot order, if it is sharded. Default: empty, so one shard has all
+    /// keys.
+    /// </summary>
     public ImmutableArray<KeyspaceGroup> Groups { get; init; } = [];
 
     /// <summary>The shards that store its large values as files, oldest first. Default: none.</summary>
@@ -40,8 +49,9 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     public ErasureScheme Erasure { get; init; }
 
     /// <summary>
-    /// Its sites, if it is an available keyspace. They have the data, and <see cref="Shard"/> has only what must stay
-    /// consistent, such as users. A replacement takes the position of the site that it replaces. Default: none.
+    /// Its sites, if it is an available keyspace (one that favors availability over consistency, like Dynamo). Each
+    /// site is a shard that has all data and accepts writes on its own. <see cref="Shard"/> then has only what must
+    /// stay consistent, such as users. A new site that replaces another takes its position in the list. Default: none.
     /// </summary>
     public ImmutableArray<KeyspaceSite> Sites { get; init; } = [];
 
@@ -50,7 +60,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// </summary>
     public ulong SitesVersion { get; init; }
 
-    /// <summary>The default W and R, if it has sites.</summary>
+    /// <summary>The default number of sites that a write (W) and a read (R) must reach, if it has sites.</summary>
     public SiteQuorums Quorums { get; init; }
 
     /// <summary>True if it is an available keyspace.</summary>
@@ -83,7 +93,8 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     public int ConvertedPercent { get; init; }
 
     /// <summary>
-    /// The number of members that recoveries had declared lost before it became sharded; otherwise 0.
+    /// The number of members that forced recoveries had declared lost before the keyspace was converted to shards; 0 if
+    /// it was not converted. A higher count in the cluster indicates a recovery after the conversion.
     /// </summary>
     public int GivenUpBeforeSharding { get; init; }
 
@@ -132,7 +143,10 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     public IEnumerable<ShardId> ShardsWhere(Func<ShardRole, bool> condition) =>
         AllShards.Where(shard => condition(RoleOf(shard)));
 
-    /// <summary>True if other shards have every acknowledged write of the redundant shards that are lost.</summary>
+    /// <summary>
+    /// True if every write that W sites acknowledged survives the loss of the given sites. Fewer than W sites may be
+    /// lost or still catching up.
+    /// </summary>
     public bool CanSpare(Func<ShardId, bool> isLost) =>
         RedundantShards.Count(shard => RoleOf(shard).IsFilling || isLost(shard)) < Quorums.Write;
 
@@ -259,8 +273,9 @@ public sealed class KeyspaceList
     public ImmutableSortedSet<string> Told { get; init; } = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
     /// <summary>
-    /// 0 until the cluster's users have rights in other keyspaces. From then on it is odd while the cluster is locked,
-    /// and even otherwise. Each lock and each unlock gives it a new value.
+    /// The version of the cluster-wide lock, which closes all keyspaces to anonymous clients. It is 0 until the
+    /// cluster's users have permissions in keyspaces other than <c>default</c>. From then on it is odd while the
+    /// cluster is locked, and even otherwise. Each lock and each unlock gives it a new value.
     /// </summary>
     public ulong LockId { get; private init; }
 

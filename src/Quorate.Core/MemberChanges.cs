@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Quorate.Core;
 
-/// <summary>The leader's view of one member, for the validation of a membership change.</summary>
+/// <summary>The status of one member as the leader sees it when it validates a membership change.</summary>
 /// <param name="Node">The member.</param>
 /// <param name="IsLearner">True if it receives the log but does not vote.</param>
 /// <param name="IsHeard">True if it is the leader, or has responded within an election timeout.</param>

@@ -2,7 +2,10 @@ using System.Collections.Immutable;
 
 namespace Quorate.Core;
 
-/// <summary>The labels of a member, sorted and without duplicates. The default is the empty set.</summary>
+/// <summary>
+/// The labels of a member, such as <c>fast</c>, sorted and without duplicates. An operator can restrict a keyspace's
+/// replicas to the members that have a label. The default is the empty set.
+/// </summary>
 public readonly record struct MemberLabels
 {
     /// <summary>The maximum number of labels of one member.</summary>
@@ -15,7 +18,7 @@ public readonly record struct MemberLabels
     public const string Form =
         "a label has 1 to 63 characters (a-z, 0-9, '.', '-' and '_') and starts with a letter or digit";
 
-    // One string gives the set, and the records that contain it, equality by value.
+    // The labels are stored as one string, so that this struct, and records that contain it, compare by value.
     private readonly string? _joined;
 
     /// <summary>Creates a set. It does not validate the labels; see <see cref="IsValid"/>.</summary>

@@ -63,7 +63,10 @@ public enum MemberMode : byte
     Leaving = 2,
 }
 
-/// <summary>A member's role in a standby region. The values are stored.</summary>
+/// <summary>
+/// A member's role in relation to the standby region. That region consists of learners that can take over from the full
+/// (voting) members, in a planned switch or after a disaster. The values are stored.
+/// </summary>
 public enum StandbyRole : byte
 {
     /// <summary>It is a full member or an ordinary learner.</summary>
@@ -79,7 +82,9 @@ public enum StandbyRole : byte
     Demoting = 3,
 }
 
-/// <summary>The placement map's attributes of a member, apart from its role in the cluster's Raft group.</summary>
+/// <summary>
+/// The attributes of a member that affect which replicas it gets. The <see cref="PlacementTable"/> stores them.
+/// </summary>
 /// <param name="Node">The member.</param>
 /// <param name="Zone">
 /// Its failure domain, such as <c>region/rack</c>, with any number of levels. Members whose zones share a prefix may
@@ -143,8 +148,8 @@ public sealed record ShardPlacements(ShardId Shard, ImmutableArray<Placement> Wa
     public ReplicaPart? PartOf(ReplicaId replica) => Wanted.Where(placement => placement.Replica == replica).Select(static placement => (ReplicaPart?)placement.Part).FirstOrDefault();
 
     /// <summary>
-    /// The voters with which the group began, until its first report; else empty. Replicas that were placed since then
-    /// may be empty, so they do not count toward its quorum.
+    /// Returns the group's initial voters if its leader has not reported a membership yet, and otherwise an empty list.
+    /// Replicas that were assigned since its creation may have no data, so they do not count toward its quorum.
     /// </summary>
     public ImmutableArray<Placement> UnreportedVoters(KeyspaceList keyspaces)
     {
@@ -192,7 +197,7 @@ public sealed class PlacementTable
 
     /// <summary>
     /// The table without the non-voting replicas of standby members. They do not count toward a replication factor, so
-    /// the planner and its reports use this table.
+    /// the planner, which assigns replicas to members, and its reports use this table.
     /// </summary>
     public PlacementTable Serving => !StandbyMembers.Any() ? this
         : new(_byShard.SetItems(All.Select(shard => KeyValuePair.Create(shard.Shard, ServingOf(shard)))), _changes)
@@ -262,7 +267,10 @@ public sealed class PlacementTable
         ? this
         : With(encryption, SpreadsStandby);
 
-    /// <summary>False while each standby member holds every shard. See <see cref="StandbyLayout"/>.</summary>
+    /// <summary>
+    /// True if shards are distributed among the standby members. False while each of them holds every shard. See
+    /// <see cref="StandbyLayout"/>.
+    /// </summary>
     public bool SpreadsStandby { get; private init; }
 
     /// <summary>Returns a copy with <see cref="SpreadsStandby"/> set.</summary>
@@ -276,15 +284,19 @@ public sealed class PlacementTable
     /// <summary>Returns a member's attributes, or the defaults if none are recorded.</summary>
     public MemberTraits TraitsOf(NodeId node) => Traits.GetValueOrDefault(node) ?? new(node, "", Weight: 1);
 
-    /// <summary>The label that a keyspace is tied to; empty if there is none.</summary>
+    /// <summary>The member label to which a keyspace's replicas are restricted; empty if there is none.</summary>
     public string LabelOf(Keyspace keyspace)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         return keyspace.PlacedShards.Select(Find).FirstOrDefault(static shard => shard is not null)?.Label ?? "";
     }
 
-    /// <summary>The replication factor of a keyspace's replicated volumes.</summary>
-    /// <param name="keyspace">The keyspace. If it has no factor, they have 3 replicas, or one on each member.</param>
+    /// <summary>
+    /// The replication factor of a keyspace's volumes (its shards for large values), unless they are erasure-coded.
+    /// </summary>
+    /// <param name="keyspace">
+    /// The keyspace. If it has no replication factor, its volumes have one replica per member, up to 3.
+    /// </param>
     /// <param name="members">The number of full members that are not being drained.</param>
     public int VolumeReplicas(Keyspace keyspace, int members)
     {
@@ -292,7 +304,10 @@ public sealed class PlacementTable
         return Find(keyspace.PlacedShards.First()) is { Copies: > 0 and var own } ? own : Math.Clamp(members, 1, 3);
     }
 
-    /// <summary>The members that hold or are to hold a keyspace's sites, except for one site.</summary>
+    /// <summary>
+    /// The members that are assigned a replica of any site of the keyspace except <paramref name="except"/>. A site is
+    /// a shard with a full copy of the data; see <see cref="KeyspaceSite"/>.
+    /// </summary>
     public IEnumerable<NodeId> OtherSites(Keyspace keyspace, ShardId except)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
@@ -307,7 +322,11 @@ public sealed class PlacementTable
     public bool RegionAdmits(string region, NodeId member) =>
         TraitsOf(member).IsIn(region) || !Traits.Values.Any(other => !other.IsStandby && other.IsIn(region));
 
-    /// <summary>False if the shard is a site, and the member is outside its region or hosts another site.</summary>
+    /// <summary>
+    /// True if the placement rules for sites allow a replica of the shard on the member. A site with a region must stay
+    /// in that region. A site without one must not share a member with another site. Other shards, and sites without a
+    /// replication factor, fit anywhere.
+    /// </summary>
     /// <param name="keyspaces">The keyspaces, which identify the shards that are sites.</param>
     /// <param name="shard">The shard.</param>
     /// <param name="member">The member.</param>
@@ -318,7 +337,8 @@ public sealed class PlacementTable
         ShardRole role = keyspaces.RoleOf(shard);
         if (!role.IsRedundant || Find(shard) is not { Copies: > 0 }) { return true; }
 
-        // A site of another region must not keep this one from a member, or two misplaced sites could never swap.
+        // A site with a region may share a member with another site. Otherwise two sites that are each in the other's
+        // region could not swap members.
         return role.Region is { Length: > 0 } region
             ? mayLeaveRegion ? RegionAdmits(region, member) : TraitsOf(member).IsIn(region)
             : !OtherSites(keyspaces.Find(shard)!, shard).Contains(member);
@@ -390,7 +410,8 @@ public abstract record PlacementChange
     public sealed record Move(ShardId Shard, LogIndex WantedAt, NodeId To, NodeId From) : PlacementChange
     {
         /// <summary>
-        /// True if a site whose region has no members may move to any member. The level of the entry decides that.
+        /// True if a site whose region has no members may move to any member. It depends on the feature level of the
+        /// log entry.
         /// </summary>
         public bool MayLeaveRegion { get; init; }
     }
@@ -400,11 +421,14 @@ public abstract record PlacementChange
     /// <param name="Slot">The first slot of the new shard.</param>
     public sealed record BeginSplit(ShardId Shard, int Slot) : PlacementChange;
 
-    /// <summary>A step towards <see cref="Keyspace.WantedShards"/>. A late or repeated one does no harm.</summary>
+    /// <summary>
+    /// A step in splitting a keyspace until it has <see cref="Keyspace.WantedShards"/> shards. A late or repeated step
+    /// is harmless.
+    /// </summary>
     /// <param name="Keyspace">The keyspace's first shard.</param>
     /// <param name="Step">The step.</param>
     /// <param name="Percent">That shard's <see cref="ISplitMachine.ConvertedPercent"/>.</param>
-    /// <param name="GivenUp">The number of members that recoveries have declared lost.</param>
+    /// <param name="GivenUp">The number of members that forced recoveries have declared lost.</param>
     public sealed record Growth(ShardId Keyspace, GrowthStep Step, int Percent, int GivenUp) : PlacementChange;
 
     /// <summary>A shard reports the progress of a split.</summary>
@@ -422,7 +446,8 @@ public abstract record PlacementChange
     public sealed record Mode(NodeId Node, MemberMode Is, long Until) : PlacementChange;
 
     /// <summary>
-    /// Recovery makes the map agree with the surviving replicas of a shard, whose log may have become shorter.
+    /// A recovery from quorum loss makes the map agree with the surviving replicas of a shard, whose log may have
+    /// become shorter.
     /// </summary>
     /// <param name="Shard">The shard.</param>
     /// <param name="WantedAt">The version that the recovery knew. If that has changed, nothing happens.</param>
@@ -430,11 +455,13 @@ public abstract record PlacementChange
     public sealed record Reinstate(ShardId Shard, LogIndex WantedAt, ImmutableArray<Placement> Replicas)
         : PlacementChange;
 
-    /// <summary>Adds a volume to a keyspace, unless another one was added first or a member cannot hold it.</summary>
+    /// <summary>
+    /// Adds a volume to a keyspace, unless another one was added concurrently or a member cannot hold it.
+    /// </summary>
     /// <param name="Keyspace">The keyspace's first shard.</param>
     /// <param name="Expected">The number of volumes that the keyspace must have before.</param>
     /// <param name="IsCoded">True if the volume is to use the keyspace's erasure code.</param>
-    /// <param name="Places">The members of its initial voters.</param>
+    /// <param name="Places">The members that host its initial voters.</param>
     public sealed record AddVolume(ShardId Keyspace, int Expected, bool IsCoded, ImmutableArray<NodeId> Places)
         : PlacementChange;
 
@@ -443,7 +470,9 @@ public abstract record PlacementChange
     /// <param name="IsFilled">True if it has caught up. False if it is unusable, and must be replaced.</param>
     public sealed record Site(ShardId Shard, bool IsFilled) : PlacementChange
     {
-        /// <summary>The members of its replacement. Default: none, which means its own.</summary>
+        /// <summary>
+        /// The members for the site that replaces it. Default: empty, which means the same members as now.
+        /// </summary>
         public ImmutableArray<NodeId> Members { get; init; } = [];
     }
 
@@ -454,7 +483,10 @@ public abstract record PlacementChange
     /// <summary>Permanently sets <see cref="PlacementTable.SpreadsStandby"/>.</summary>
     public sealed record SpreadStandby : PlacementChange;
 
-    /// <summary>A move among the standby members. It never takes a shard below its factor there.</summary>
+    /// <summary>
+    /// Moves a replica among the standby members. The move must not leave the shard with fewer replicas than its
+    /// replication factor in the standby region.
+    /// </summary>
     /// <param name="Step">The move.</param>
     public sealed record StandbyMove(Move Step) : PlacementChange;
 
@@ -462,10 +494,13 @@ public abstract record PlacementChange
     /// <param name="To">One of the standby members. Once it is a full member, a repetition has no effect.</param>
     public sealed record Switch(NodeId To) : PlacementChange;
 
-    /// <summary>A member reports that it encrypts its data directory, which it does for as long as it exists.</summary>
+    /// <summary>A member reports that it encrypts its data directory. It cannot turn encryption off later.</summary>
     public sealed record Encrypts(NodeId Node) : PlacementChange;
 
-    /// <summary>The map may have lost its newest entries, so it skips the replica ids that they assigned.</summary>
+    /// <summary>
+    /// Advances the next replica id. The map's log may have lost its newest entries, and the ids that they assigned
+    /// must not be reused.
+    /// </summary>
     public sealed record SkipIds : PlacementChange;
 
     /// <summary>

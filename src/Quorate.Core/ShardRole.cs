@@ -7,12 +7,14 @@ public enum ReplicaRule : byte
     Keyspace,
 
     /// <summary>
-    /// Every member has a replica, because it needs the shard to serve the keyspace, for example for users.
+    /// Every member has a replica, because the shard has metadata, such as users, that a member needs to serve the
+    /// keyspace.
     /// </summary>
     AllMembers,
 
     /// <summary>
-    /// The number follows the keyspace or the cluster. See <see cref="PlacementTable.VolumeReplicas"/>.
+    /// The keyspace's replication factor if it has one, and otherwise the size of the cluster, up to 3. See
+    /// <see cref="PlacementTable.VolumeReplicas"/>.
     /// </summary>
     Elastic,
 
@@ -20,8 +22,14 @@ public enum ReplicaRule : byte
     Fixed,
 }
 
-/// <summary>What a shard does in its keyspace. <see cref="Keyspace.RoleOf"/> derives it; it is never stored.</summary>
-/// <param name="Noun">What an operator calls such a shard; null if the name of the keyspace identifies it.</param>
+/// <summary>
+/// What a shard stores for its keyspace: all keys, a range of hash slots, only metadata, a full copy that accepts
+/// writes on its own (a site), or large values as files (a volume). <see cref="Keyspace.RoleOf"/> derives it; it is
+/// never stored.
+/// </summary>
+/// <param name="Noun">
+/// The word for such a shard in messages to operators; null if the name of the keyspace identifies it.
+/// </param>
 /// <param name="Replicas">What decides the number of its replicas.</param>
 public readonly record struct ShardRole(string? Noun, ReplicaRule Replicas)
 {
@@ -32,7 +40,9 @@ public readonly record struct ShardRole(string? Noun, ReplicaRule Replicas)
         new("site", ReplicaRule.Keyspace) { IsRedundant = true, TakesDump = true };
     internal static readonly ShardRole Volume = new("volume", ReplicaRule.Elastic) { KeepsFiles = true };
 
-    /// <summary>True if it has all records of its keyspace, so one log orders them and one dump holds them.</summary>
+    /// <summary>
+    /// True if it has all records of its keyspace, so one log orders them and one backup file (dump) holds them.
+    /// </summary>
     public bool IsWhole { get; init; }
 
     /// <summary>True if it has the keys of a range of slots, which a split can divide.</summary>
@@ -41,13 +51,15 @@ public readonly record struct ShardRole(string? Noun, ReplicaRule Replicas)
     /// <summary>True if other shards have the same data. It serves without them, and they can rebuild it.</summary>
     public bool IsRedundant { get; init; }
 
-    /// <summary>True if its replicas keep files that its log cannot restore. Its size is their content.</summary>
+    /// <summary>
+    /// True if its replicas store data files that do not pass through its log. Its size is that of the files' content.
+    /// </summary>
     public bool KeepsFiles { get; init; }
 
     /// <summary>True if a restore fills it from a dump. Otherwise it starts empty, or as a part of a split.</summary>
     public bool TakesDump { get; init; }
 
-    /// <summary>True while a split is about to create it. Its data is still in another shard.</summary>
+    /// <summary>True while the split that creates it is pending. Its data is still in another shard.</summary>
     public bool IsPlanned { get; init; }
 
     /// <summary>True while it catches up with the other shards that have the same data.</summary>

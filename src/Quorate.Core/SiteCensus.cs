@@ -1,18 +1,24 @@
 namespace Quorate.Core;
 
-/// <summary>Determines which sites of an available keyspace are serving, and which ones it can do without.</summary>
+/// <summary>
+/// Computes the health of a keyspace's sites. Each site is a shard with a full copy of the data that accepts writes on
+/// its own (<see cref="KeyspaceSite"/>). As in Dynamo, a write must reach W sites and a read R sites.
+/// </summary>
 /// <param name="keyspace">The keyspace.</param>
 /// <param name="table">The placement map.</param>
 /// <param name="members">All members of the cluster, each with true if it is reachable.</param>
 public sealed class SiteCensus(Keyspace keyspace, PlacementTable table, IReadOnlyDictionary<NodeId, bool> members)
 {
-    /// <summary>True if enough sites serve for the keyspace's W and R.</summary>
+    /// <summary>True if enough sites are serving to reach both W and R.</summary>
     public bool IsAvailable => Suffice(keyspace.Sites.Count(Serves));
 
-    /// <summary>True if a site serves, so that it can fill others.</summary>
+    /// <summary>True if at least one site is serving, so that new sites can copy the data from it.</summary>
     public bool CanFill => keyspace.Sites.Any(Serves);
 
-    /// <summary>True if writes, reads or consistent reads need a site that is vacant or filling.</summary>
+    /// <summary>
+    /// True if too many sites have lost their data or are still copying it: the others cannot reach W or R, or may lack
+    /// an acknowledged write.
+    /// </summary>
     public bool NeedsVacantSites => keyspace.Sites.Count(LacksData) is var lacking
         && (lacking >= keyspace.Quorums.Write || !Suffice(keyspace.Sites.Length - lacking));
 
@@ -30,7 +36,7 @@ public sealed class SiteCensus(Keyspace keyspace, PlacementTable table, IReadOnl
     /// <summary>True if no member of the site is reachable.</summary>
     public bool IsSilent(KeyspaceSite site) => !HoldersOf(site).Any(IsHeard);
 
-    /// <summary>True if the site has all data and a quorum.</summary>
+    /// <summary>True if the site has finished copying the data, and a majority of its voters are reachable.</summary>
     public bool Serves(KeyspaceSite site)
     {
         if (site is not { IsFilling: false } || table.FindServing(site.Shard) is not { } placed) { return false; }
@@ -43,11 +49,12 @@ public sealed class SiteCensus(Keyspace keyspace, PlacementTable table, IReadOnl
     }
 
     /// <summary>
-    /// True if a site is unreachable, and other sites have every write that W sites have acknowledged.
+    /// True if an unreachable site can be declared lost. Another site must be serving, and the loss must not destroy
+    /// the last copy of a write that W sites have acknowledged.
     /// </summary>
     /// <param name="site">The site.</param>
     /// <param name="member">
-    /// The site's member that is declared lost, along with any other unreachable site on it.
+    /// The member to declare lost. Other unreachable sites on that member count as lost too.
     /// </param>
     public bool CanSpare(KeyspaceSite site, NodeId member) =>
         IsSilent(site) && CanFill && (LacksData(site) || keyspace.Quorums.Write > keyspace.Sites.Count(

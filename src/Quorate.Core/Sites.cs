@@ -2,9 +2,15 @@ using System.Collections.Immutable;
 
 namespace Quorate.Core;
 
-/// <summary>A shard that has all the data of an available keyspace, and accepts writes without the others.</summary>
-/// <param name="Shard">The shard, which is also the site's id. A site that is refilled gets a higher one.</param>
-/// <param name="Region">The first level of its members' zones. Empty for a site of one replica on any member.</param>
+/// <summary>
+/// A site: one of several shards that each have all the data of a keyspace, accept writes independently, and replicate
+/// them to each other asynchronously. Such a keyspace is called an available keyspace.
+/// </summary>
+/// <param name="Shard">The shard, which is also the site's id. A site that is rebuilt gets a new, higher id.</param>
+/// <param name="Region">
+/// The region of its members, which is the first component of their zones. Empty if the site has a single replica,
+/// which may be on any member.
+/// </param>
 /// <param name="Voters">Its initial voters.</param>
 public sealed record KeyspaceSite(ShardId Shard, string Region, ImmutableArray<ReplicaPlace> Voters)
 {
@@ -23,7 +29,7 @@ public sealed record KeyspaceSite(ShardId Shard, string Region, ImmutableArray<R
     internal ShardRole Role => ShardRole.Site with { TakesDump = !IsAdded, IsFilling = IsFilling, Region = Region };
 }
 
-/// <summary>How many sites take part in a request that does not ask for another number.</summary>
+/// <summary>The default number of sites that take part in a request. A request may override it.</summary>
 /// <param name="Write">W: the sites that commit a write before it is acknowledged.</param>
 /// <param name="Read">R: the sites that a read asks.</param>
 public readonly record struct SiteQuorums(int Write, int Read)
@@ -34,14 +40,17 @@ public readonly record struct SiteQuorums(int Write, int Read)
 
 /// <summary>The initial placement of a new site.</summary>
 /// <param name="Region">See <see cref="KeyspaceSite.Region"/>.</param>
-/// <param name="Members">The members of its initial voters.</param>
+/// <param name="Members">The members that host its initial voters.</param>
 public sealed record SitePlace(string Region, ImmutableArray<NodeId> Members)
 {
-    /// <summary>See <see cref="KeyspaceSite.IsAdded"/>. A restore sets it for the sites that get no dump.</summary>
+    /// <summary>
+    /// See <see cref="KeyspaceSite.IsAdded"/>. A restore sets it for the sites that copy their data from other sites
+    /// instead of the backup.
+    /// </summary>
     public bool IsAdded { get; init; }
 }
 
-/// <summary>The state machine of a <see cref="KeyspaceSite"/>. The host calls it on the node's loop.</summary>
+/// <summary>The state machine of a <see cref="KeyspaceSite"/>. It is called on its replica's event loop.</summary>
 public interface ISiteMachine : IStateMachine
 {
     /// <summary>False until a site that was added has caught up with the others.</summary>

@@ -8,7 +8,8 @@ namespace Quorate.Core;
 public readonly record struct SplitPolicy(long Bytes, long BytesPerSecond)
 {
     /// <summary>
-    /// The minimum size threshold. A split cannot be undone, so a value that lacks its unit must be rejected.
+    /// The minimum size threshold. A split cannot be undone, so the minimum guards against an operator who omits the
+    /// unit, such as 2 for 2 GiB.
     /// </summary>
     public const long MinBytes = 1_000_000;
 

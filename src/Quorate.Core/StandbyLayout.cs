@@ -1,7 +1,10 @@
 namespace Quorate.Core;
 
-/// <summary>Which standby members hold a shard, and how many should. See Standby.md in Replication.</summary>
-/// <param name="table">The map, with the replicas of the standby members.</param>
+/// <summary>
+/// The placement of replicas in the standby region, which consists of learners that can take over from the voting
+/// members. See Standby.md in Quorate.Replication.
+/// </summary>
+/// <param name="table">The placement map, including the replicas on standby members.</param>
 /// <param name="keyspaces">The keyspaces.</param>
 public sealed class StandbyLayout(PlacementTable table, KeyspaceList keyspaces)
 {
@@ -9,8 +12,8 @@ public sealed class StandbyLayout(PlacementTable table, KeyspaceList keyspaces)
     public IReadOnlyList<NodeId> Members { get; } = [.. table.StandbyMembers];
 
     /// <summary>
-    /// The standby members that should hold a shard. If <see cref="PlacementTable.SpreadsStandby"/> is set, the newest
-    /// is last.
+    /// The standby members that should hold a shard. If <see cref="PlacementTable.SpreadsStandby"/> is set, the most
+    /// recently assigned member is last.
     /// </summary>
     public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => !table.SpreadsStandby || shard == ShardId.Cluster
         ? Members
@@ -22,18 +25,25 @@ public sealed class StandbyLayout(PlacementTable table, KeyspaceList keyspaces)
     {
         Keyspace? keyspace = keyspaces.Find(shard);
 
-        // Each member needs the index to decide which files of its volumes it may delete.
+        // The first shard of a keyspace with volumes indexes their files. Every standby member needs that index to
+        // decide which files it may delete.
         bool isIndex = keyspace is { Volumes.IsEmpty: false } && keyspace.Shard == shard;
         int copies = table.SpreadsStandby && !isIndex ? table.Find(shard)?.Copies ?? 0 : 0;
 
-        // Sites may share a standby member, so each has the redundancy of all.
+        // Several sites (full copies of a keyspace) may share a standby member, so the number of sites adds no
+        // redundancy here. Each site therefore gets as many replicas as all sites have together.
         return copies == 0 ? Members.Count : Math.Min(Members.Count, copies * Math.Max(1, keyspace?.Sites.Length ?? 0));
     }
 
-    /// <summary>The number of replicas that the region relies on now.</summary>
+    /// <summary>
+    /// The number of assigned standby replicas, at least 1. The extra replica of a move in progress does not count.
+    /// </summary>
     public int ReplicasOf(ShardId shard) => Math.Clamp(HoldersOf(shard).Count, 1, Math.Max(1, FactorOf(shard)));
 
-    /// <summary>The minimum number of replicas that overlaps every quorum of survivors.</summary>
+    /// <summary>
+    /// The smallest number of standby replicas that overlaps every majority of them. A takeover by any majority thus
+    /// finds data that this many replicas have.
+    /// </summary>
     public int WitnessesOf(ShardId shard) => (ReplicasOf(shard) + 1) / 2;
 
     /// <summary>True if the member holds the shard, and is not the target of a move that is still under way.</summary>

@@ -5,7 +5,8 @@ namespace Quorate.Core;
 /// <summary>One replica's result in a consistency check.</summary>
 /// <param name="Replica">The replica.</param>
 /// <param name="Generation">
-/// The generation of the replica's files. The report does not apply to files that have since replaced them.
+/// The generation of the replica's files, which changes when they are replaced, for example by a snapshot. The report
+/// applies only to that generation.
 /// </param>
 /// <param name="Hash">The hash of its state as of the entry that began the check.</param>
 public readonly record struct StateReport(ReplicaId Replica, int Generation, ulong Hash)
@@ -108,8 +109,9 @@ public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaI
 }
 
 /// <summary>
-/// Consistency checks below <see cref="FeatureLevel.HostChecks"/>. The machine's own commands start them and report
-/// their results, and the machine stores them. Only machines older than that level implement this.
+/// The consistency checks of a cluster whose feature level (its replicated protocol version) is below
+/// <see cref="FeatureLevel.HostChecks"/>. The machine's own commands start them and report their results, and the
+/// machine stores them. Only machines older than that level implement this.
 /// </summary>
 public interface IOldChecks
 {

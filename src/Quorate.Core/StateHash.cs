@@ -67,7 +67,7 @@ public sealed class RecordHasher(Func<IStoreReader, ICompactionFilter?> newFilte
 {
     private ICompactionFilter? _filter;
     private StateHash _hash;
-    private byte[] _from = [1]; // The key at which the next step starts. Keys that begin with 0 belong to the host.
+    private byte[] _from = [1]; // The next step's first key. Keys that begin with 0 are not the machine's.
     private bool _hasBegun;
 
     /// <inheritdoc/>

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace Quorate.Core;
 
 /// <summary>A Reed-Solomon code. The default value means replication.</summary>
-/// <param name="Data">The number of fragments needed to reconstruct a chunk.</param>
+/// <param name="Data">The number of fragments needed to reconstruct a chunk, which is a piece of a large value.</param>
 /// <param name="Parity">The number of parity fragments, and so of members that may be lost.</param>
 public readonly record struct ErasureScheme(int Data, int Parity)
 {
@@ -16,14 +16,17 @@ public readonly record struct ErasureScheme(int Data, int Parity)
     /// <summary>True if chunks are replicated whole.</summary>
     public bool IsNone => Data == 0;
 
-    /// <summary>The number of all fragments. Each is stored on another member.</summary>
+    /// <summary>The number of all fragments. Each is stored on a different member.</summary>
     public int Fragments => Data + Parity;
 
     /// <inheritdoc/>
     public override string ToString() => $"{Data}+{Parity}";
 }
 
-/// <summary>A shard without slots, whose replicas keep files beside the log. Its state lists those files.</summary>
+/// <summary>
+/// A volume: a shard that stores chunks of large values, such as S3 objects, instead of keys. The chunks are files that
+/// do not pass through the Raft log. The replicated state only lists them.
+/// </summary>
 /// <param name="Shard">The shard.</param>
 /// <param name="Machine">The id of its state machine.</param>
 /// <param name="Voters">Its initial voters.</param>
@@ -35,7 +38,7 @@ public sealed record KeyspaceVolume(
         Erasure.IsNone ? ShardRole.Volume : ShardRole.Volume with { Replicas = ReplicaRule.Fixed, Erasure = Erasure };
 }
 
-/// <summary>The state machine of a <see cref="KeyspaceVolume"/>. The host calls it on the node's loop.</summary>
+/// <summary>The state machine of a <see cref="KeyspaceVolume"/>. It is called on its replica's event loop.</summary>
 public interface IVolumeMachine : IStateMachine
 {
     /// <summary>The size of the volume's content without redundancy, which counts toward the quota.</summary>
@@ -44,12 +47,14 @@ public interface IVolumeMachine : IStateMachine
     /// <summary>The number of its chunks.</summary>
     long ChunkCount { get; }
 
-    /// <summary>The size of the files that one complete replica keeps beside the log.</summary>
+    /// <summary>The total size of the chunk files on one complete replica.</summary>
     long ReplicaBytes { get; }
 
-    /// <summary>True if the voters have taken over all files of a replica that has lost its vote.</summary>
+    /// <summary>
+    /// True if a replica that was demoted to learner can be removed, because the voters no longer need its files.
+    /// </summary>
     /// <param name="leaving">The replica. The applied state includes its demotion.</param>
     /// <param name="voters">The voters.</param>
-    /// <param name="isHeard">True for a replica that the leader hears from.</param>
+    /// <param name="isHeard">Returns true for a replica that the leader can reach.</param>
     bool CanSpare(ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard);
 }

@@ -80,7 +80,7 @@ public enum JointTransition : byte
     Implicit = 1,
 
     /// <summary>
-    /// Always uses joint consensus. The host leaves it by proposing <see cref="MembershipChange.Leave"/>.
+    /// Always uses joint consensus. The application leaves it by proposing <see cref="MembershipChange.Leave"/>.
     /// </summary>
     Explicit = 2,
 
@@ -94,7 +94,7 @@ public enum JointTransition : byte
 /// <summary>A membership change, which is the payload of an <see cref="EntryKind.Membership"/> entry.</summary>
 /// <param name="Steps">The steps, applied atomically. A change without steps leaves joint consensus.</param>
 /// <param name="Transition">Whether the change uses joint consensus.</param>
-/// <param name="Context">Data for the host, such as the addresses of new members. Raft does not read it.</param>
+/// <param name="Context">Data for the application, such as the addresses of new members. Raft does not read it.</param>
 public sealed record MembershipChange(
     ImmutableArray<(MembershipStep Step, ReplicaId Replica)> Steps, JointTransition Transition, ReadOnlyMemory<byte> Context)
 {

@@ -9,7 +9,10 @@ namespace Quorate.Raft;
 /// <param name="Last">The last index written up to this Ready, lowered by any later truncation.</param>
 internal readonly record struct PersistRecord(ulong Token, Term Term, ReplicaId Vote, LogIndex Last);
 
-/// <summary>The Readys that the host has taken but not yet reported as durable, oldest first.</summary>
+/// <summary>
+/// The outstanding disk writes, oldest first. Each is a <see cref="Ready"/> that the host (the caller of
+/// <see cref="RaftCore"/>) has taken but not yet reported as durable.
+/// </summary>
 /// <remarks>
 /// A truncation of the log also truncates every record. A write that completes late therefore cannot mark a replaced
 /// entry as durable, even if another entry has since been appended at its index.

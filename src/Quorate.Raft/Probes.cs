@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>Rare paths that simulated runs must reach.</summary>
+/// <summary>Coverage counters for rare code paths. The simulator reports those that its runs did not reach.</summary>
 internal static class Probes
 {
     public static readonly CodeProbe Truncated = new("raft: entries that conflict with the leader's are dropped");

@@ -68,13 +68,14 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     private LogIndex _sentCommit; // The highest commit index sent. Each change of state caps it at Next - 1.
     private bool _probeSent; // In the probe state: true while the leader waits for a response.
     private bool _lacksMembership; // True if the follower has no membership, and so needs a snapshot.
-    private ulong _recallId; // The id in the follower's latest Recall to this leader, or 0.
+    private ulong _recallId; // The id in the follower's latest Recall message (see Restarted), or 0.
 
     public ReplicaId Id => id;
 
     /// <summary>
     /// The last index at which the replica counts toward a quorum. It lags <see cref="Match"/> only if the replica has
-    /// replied with <see cref="HoldsUncounted"/>.
+    /// acknowledged entries while it was still checking for lost entries after a restart. It does so with a
+    /// <see cref="HoldsUncounted"/> message.
     /// </summary>
     public LogIndex Counted { get; private set; }
 
@@ -98,7 +99,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// </summary>
     public int Leaving { get; set; }
 
-    /// <summary>The newest read round that the replica has confirmed.</summary>
+    /// <summary>The newest batch of ReadIndex requests for which the replica has confirmed the leader.</summary>
     public ulong ReadRound { get; set; }
 
     /// <summary>True if the leader must send one more append, even an empty one, to detect a lost message.</summary>
@@ -128,8 +129,8 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     }
 
     /// <summary>
-    /// True if the host should start a snapshot transfer. Snapshots are expensive, so this is false while the follower
-    /// is inactive, and while the leader awaits a response after a probe or an earlier transfer.
+    /// True if the leader should start a snapshot transfer. Snapshots are expensive, so this is false while the
+    /// follower is inactive, and while the leader awaits a response after a probe or an earlier transfer.
     /// </summary>
     public bool WantsSnapshot(RaftLog log) =>
         IsActive && NeedsSnapshot(log) && State switch
@@ -166,7 +167,9 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// Records an acknowledgement. Returns true if <see cref="Match"/> or <see cref="Counted"/> advanced.
     /// </summary>
     /// <param name="index">The last index that the replica stores durably.</param>
-    /// <param name="counts">False if the replica is still recalling, and must not count toward a quorum.</param>
+    /// <param name="counts">
+    /// False if the replica is still checking for lost entries after a restart, and must not count toward a quorum.
+    /// </param>
     public bool Accept(LogIndex index, bool counts)
     {
         Next = LogIndex.Max(Next, index.Next);
@@ -250,8 +253,8 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     }
 
     /// <summary>
-    /// Handles a <see cref="Recall"/>. A restarted replica may have lost entries that it acknowledged, so the leader
-    /// probes it again.
+    /// Handles a <see cref="Recall"/>, which a replica sends after a restart or before it discards corrupt files. It
+    /// may have lost entries that it acknowledged, so the leader stops streaming and probes it again.
     /// </summary>
     /// <param name="recallId">The id in the request. A repeated id has no effect.</param>
     public void Restarted(ulong recallId)

@@ -42,7 +42,10 @@ internal static class Quorum
         return incoming == VoteResult.Won && outgoing == VoteResult.Won ? VoteResult.Won : VoteResult.Pending;
     }
 
-    /// <summary>The outcome of a forced election, in which every replica of the electorate must agree.</summary>
+    /// <summary>
+    /// Tallies the election of a recovery from quorum loss (<see cref="RaftCore.Force"/>). It needs the vote of every
+    /// surviving replica, which <paramref name="electorate"/> lists.
+    /// </summary>
     public static VoteResult Unanimous(ImmutableArray<ReplicaId> electorate, Func<ReplicaId, bool?> vote) =>
         electorate.Any(voter => vote(voter) == false) ? VoteResult.Lost
         : electorate.All(voter => vote(voter) == true) ? VoteResult.Won

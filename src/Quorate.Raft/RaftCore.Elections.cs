@@ -12,7 +12,9 @@ public sealed partial class RaftCore
     private ReplicaId _successor; // The target of the transfer that ended the previous term, or none.
     private bool _isPinned;
 
-    /// <summary>While true, the replica starts no election except a forced one. It still votes and follows.</summary>
+    /// <summary>
+    /// While true, the replica starts no election except through <see cref="Force"/>. It still votes and follows.
+    /// </summary>
     public bool IsHeldBack { get; set; }
 
     /// <summary>
@@ -34,13 +36,13 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// True if this replica is the leader, was chosen by <see cref="PinLeadership"/>, and has followed no other leader
-    /// since.
+    /// since. The pin marks a leader that an operator has chosen.
     /// </summary>
     public bool IsPinned => _isPinned && _role == Role.Leader;
 
     /// <summary>
-    /// The known leader. Without one, the target of a leadership transfer during the first timeout of its election.
-    /// Otherwise none.
+    /// The known leader. If there is none, but a leadership transfer has started an election less than one election
+    /// timeout ago, the target of that transfer. Otherwise none.
     /// </summary>
     public ReplicaId ExpectedLeader =>
         _leader.IsNone && _electionElapsed < _options.ElectionTicks ? _successor : _leader;
@@ -82,17 +84,20 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// True if this replica may start an election. It must be a voter. A received snapshot must be durable, because a
-    /// crash could lose it. Committed membership changes, and any forced change, must be applied, or the replica would
-    /// count an outdated quorum. Its recall must be complete, and its log must reach the vote floor (Recall.md).
+    /// True if this replica may start an election. It must be a voter, and <see cref="IsHeldBack"/> must be false. A
+    /// received snapshot must be durable, because a crash could lose it. Committed membership changes, and any change
+    /// from <see cref="Force"/>, must be applied, or the replica would count an outdated quorum. After a restart, it
+    /// must have finished asking the other voters what its disk may have lost (the recall). Its log must also reach the
+    /// most up-to-date position that they reported (the vote floor). See Recall.md.
     /// </summary>
     private bool MayCampaign =>
         _membership.IsVoter(_id) && _log.Durable >= _log.Compacted.Index && !HasUnappliedMembership &&
         !IsRecalling && IsAtLeast(_log.Last, _floor) && !IsHeldBack && !HoldsForcedAfter(_applied);
 
     /// <summary>
-    /// True if this replica is the leader or has heard from it within the minimum election timeout. It then ignores
-    /// vote requests and their terms, so that a disruptive server cannot depose the leader (thesis, 4.2.3).
+    /// True if CheckQuorum is enabled, and this replica is the leader or has heard from it within the minimum election
+    /// timeout. It then grants no vote and adopts no candidate's term, except in a leadership transfer or a forced
+    /// election. A disruptive server thus cannot depose the leader (thesis, 4.2.3).
     /// </summary>
     private bool IsVoteWithheld => _options.CheckQuorum && !_leader.IsNone && _electionElapsed < _options.ElectionTicks;
 

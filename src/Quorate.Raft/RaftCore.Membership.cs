@@ -22,7 +22,8 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// Replaces the voters of a group that has permanently lost its quorum. This replica campaigns, then commits its
-    /// whole log and the change. Both steps need the whole electorate instead of a quorum. See Membership.md.
+    /// whole log and the change. Both steps need all surviving replicas (the electorate) instead of a quorum. See
+    /// Membership.md.
     /// </summary>
     /// <param name="term">The term of the election, which must be higher than that of any surviving replica.</param>
     /// <param name="electorate">This replica and every other surviving replica that has a log.</param>
@@ -51,7 +52,7 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// Drops all entries that are not applied, even committed ones. Only a learner whose voters are permanently lost
-    /// may do this, before a forced change. The host must truncate the log on disk.
+    /// may do this, before a forced change. The caller must truncate the log on disk.
     /// </summary>
     /// <returns>The last applied entry, or null if it is compacted.</returns>
     public LogEntry? DropUnapplied()
@@ -219,7 +220,7 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// Rebuilds the peer list from the membership, and keeps the progress of existing peers. Removed replicas stay in
-    /// the list as leaving, unless a snapshot to them is in progress.
+    /// the list for a while, so that they learn of their removal, unless a snapshot to them is in progress.
     /// </summary>
     private void RebuildPeers(bool active)
     {

@@ -2,7 +2,10 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>Linearizable reads by ReadIndex, which need no log entry (thesis, 6.4).</summary>
+/// <summary>
+/// Linearizable reads by ReadIndex, which need no log entry (thesis, 6.4). The leader batches them into numbered
+/// rounds, and confirms each round with one exchange of heartbeats.
+/// </summary>
 public sealed partial class RaftCore
 {
     private readonly ReadRounds _reads = new();
@@ -10,7 +13,7 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// Requests the index at which a linearizable read may be served. The result appears in <see cref="Ready.Reads"/>,
-    /// or the context in <see cref="Ready.DroppedReads"/>. If a message is lost, neither happens, so the host must
+    /// or the context in <see cref="Ready.DroppedReads"/>. If a message is lost, neither happens, so the caller must
     /// retry after a timeout.
     /// </summary>
     /// <param name="context">An id that the result returns.</param>

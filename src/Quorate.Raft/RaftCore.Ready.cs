@@ -4,7 +4,10 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>The replica's output to the host, and the host's reports of completed writes.</summary>
+/// <summary>
+/// The replica's output to the host, which is the code that drives this class and does its I/O, and the host's reports
+/// of completed writes.
+/// </summary>
 public sealed partial class RaftCore
 {
     private readonly List<RaftMessage> _messagesAfterPersist = [];

@@ -5,8 +5,9 @@ namespace Quorate.Raft;
 /// <summary>
 /// Recovery from a stale disk. The Raft paper assumes that a disk never loses durable writes, but a disk restored from
 /// an image lacks the replica's latest votes and acknowledgements (its promises). A restarted replica therefore asks
-/// all voters for their term and last entry. Until they reply, it does not vote, campaign, acknowledge entries or
-/// confirm read rounds. Recall.md explains why this is sufficient.
+/// all voters for their term and last entry. This exchange is called the recall. Until they reply or time out, the
+/// replica does not vote, campaign, acknowledge entries or confirm read rounds. Recall.md explains why this is
+/// sufficient.
 /// </summary>
 /// <remarks>
 /// The idea comes from the recovery protocol of Viewstamped Replication Revisited (Liskov and Cowling, 2012), section
@@ -18,8 +19,9 @@ public sealed partial class RaftCore
     // three that has lost one replica could not restart. It exceeds a typical restart, partition or pause.
     private const int RecallTimeouts = 5;
 
-    // The number of election timeouts without a leader after which the vote floor expires. The replica that has the
-    // floor's entry may have restarted too, and may need RecallTimeouts before it can campaign.
+    // The number of election timeouts without a leader after which the vote floor (see its field below) expires. The
+    // replica that has the entry at that position may have restarted too, and may need RecallTimeouts before it can
+    // campaign.
     private const int FloorTimeouts = 2 * RecallTimeouts;
 
     private readonly SortedDictionary<ReplicaId, RecallReply> _recallReplies = [];
@@ -27,10 +29,11 @@ public sealed partial class RaftCore
     private ulong _incarnation; // The incarnation id, unique to this start of the replica. 0 for a new replica.
     private long _recallTicks; // Ticks since the recall began. After the recall, ticks without a leader.
 
-    // The vote floor. The replica votes only for a candidate whose log reaches this position, and campaigns only if its
-    // own log does. Invariant: _floor is at least as up to date as _promised.
+    // The vote floor: an upper bound on the entries that this replica may have acknowledged and then lost. The recall
+    // raises it to the most up-to-date position in any reply. The replica votes only for a candidate whose log reaches
+    // this position, and campaigns only if its own log does. Invariant: _floor is at least as up to date as _promised.
     private LogPosition _floor;
-    private LogPosition _promised; // The part of the floor that never expires. See RaftState.Promised.
+    private LogPosition _promised; // The part of the vote floor that does not time out. See RaftState.Promised.
     private AppendEntriesReply? _withheldReply; // The acknowledgement to send when the recall ends.
 
     /// <summary>True while the restarted replica waits for the other voters' replies.</summary>
@@ -39,12 +42,15 @@ public sealed partial class RaftCore
     /// <summary>The result of the recall. Null if there was none or it is still in progress.</summary>
     public RecallOutcome? Recalled { get; private set; }
 
-    /// <summary>True once the recall is complete and the durable log reaches the vote floor.</summary>
+    /// <summary>
+    /// True once the recall is complete and the durable log reaches the vote floor. The replica then no longer waits
+    /// for entries that it may have acknowledged and lost.
+    /// </summary>
     public bool HoldsWhatItPromised => !IsRecalling && IsAtLeast(Durable, _floor);
 
     /// <summary>
-    /// The position that this replica must remember if it is rebuilt without its log. See
-    /// <see cref="RaftState.Promised"/>.
+    /// An upper bound on the entries that this replica has acknowledged, which it must remember if it is rebuilt
+    /// without its log. See <see cref="RaftState.Promised"/>.
     /// </summary>
     public LogPosition Promises => IsAtLeast(Durable, _promised) ? Durable : _promised;
 
@@ -117,8 +123,9 @@ public sealed partial class RaftCore
         }
         else if (_floor != _promised)
         {
-            // The floor expires if no replica that reaches it becomes leader. A known leader is not enough to reset the
-            // timer: a replica that may not campaign never forgets a leader that has gone silent.
+            // The floor expires if no replica that reaches it becomes leader. Only recent contact with a leader resets
+            // the timer. Checking _leader would not suffice, because a replica that may not campaign never forgets a
+            // leader that has gone silent.
             bool hearsLeader = !_leader.IsNone && _electionElapsed < _options.ElectionTicks;
             _recallTicks = hearsLeader ? 0 : _recallTicks + 1;
             if (_recallTicks >= FloorTimeouts * _options.ElectionTicks) { _floor = _promised; }

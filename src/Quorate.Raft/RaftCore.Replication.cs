@@ -12,10 +12,11 @@ public sealed partial class RaftCore
     private readonly Func<ReplicaId, ulong> _indexHeld;
     private LogIndex _heardCommit; // The highest commit index in any append received. It may exceed the log.
 
-    // The index up to which this incarnation has matched its log with the current term's leader. Reset with the term.
+    // The index up to which this replica has verified, since it started, that its log matches the current leader's. A
+    // new term resets it.
     private LogIndex _matchedWithLeader;
 
-    // On the leader: all replicas sorted by id, including the leader and those that are leaving. Empty otherwise.
+    // On the leader: all replicas sorted by id, including the leader and recently removed replicas. Empty otherwise.
     private ImmutableArray<Progress> _peers = [];
 
     // Invariant: on the leader, the total payload size of the entries after _commit. 0 otherwise.
@@ -105,6 +106,8 @@ public sealed partial class RaftCore
         var answer = new AppendEntriesReply(HeaderTo(leader), true, matched, LogPosition.Zero);
         if (IsRecalling)
         {
+            // The replica is still checking for lost votes and entries after a restart (Recall.md). The leader may keep
+            // sending, but must not count this acknowledgement toward a quorum yet.
             _withheldReply = answer;
             SendAfterPersist(new HoldsUncounted(HeaderTo(leader), matched));
             return;
@@ -135,22 +138,24 @@ public sealed partial class RaftCore
     private void HandleHeartbeat(Heartbeat heartbeat)
     {
         // A heartbeat's commit index never exceeds what this follower has acknowledged. After a restart, however, the
-        // disk may be stale, so the follower commits only entries that this incarnation has matched with the leader.
+        // disk may be stale, so the follower commits only entries that it has matched with the leader since the
+        // restart.
         LogIndex matched = _incarnation != 0 ? _matchedWithLeader : _log.LastIndex;
         CommitTo(LogIndex.Min(heartbeat.Commit, matched));
         if (heartbeat.Commit > LogIndex.Max(matched, _commit))
         {
-            // The leader's match index comes from an earlier incarnation: the Recall was lost, or an old
-            // acknowledgement arrived after it. The leader may have nothing to send, and this follower cannot commit.
-            // Repeat the Recall and reject the index, so that the leader probes again.
+            // The leader's match index dates from before this replica's restart. Either the Recall message that
+            // announces the restart was lost, or an old acknowledgement arrived after it. This follower cannot commit,
+            // and the leader may have nothing to send. Repeat the Recall and reject the index, so that the leader
+            // probes again.
             Probes.ConfirmedByLastRun.Hit();
             Send(new Recall(HeaderTo(heartbeat.From), _incarnation));
             LogPosition hint = _log.LastAtMost(heartbeat.Commit, heartbeat.Term);
             SendAfterPersist(new AppendEntriesReply(HeaderTo(heartbeat.From), false, heartbeat.Commit, hint));
         }
 
-        // Echoing a read round asserts that this replica has followed no later leader. It cannot know that during a
-        // recall.
+        // Echoing a read round asserts that this replica has followed no later leader. A restarted replica cannot know
+        // that until it has asked the other voters for their terms.
         Send(new HeartbeatReply(HeaderTo(heartbeat.From), IsRecalling ? 0 : heartbeat.ReadRound));
     }
 

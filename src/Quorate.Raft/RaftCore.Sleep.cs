@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// Sleep, also known as quiescence: the hosts stop ticking an idle group, so it sends no heartbeats. Sleep.md explains
-/// why this is safe and what wakes the group.
+/// Sleep, also known as quiescence: the hosts (the callers of this class) stop calling <see cref="Tick"/> for an idle
+/// group, so it sends no heartbeats. Sleep.md explains why this is safe and what wakes the group.
 /// </summary>
 public sealed partial class RaftCore
 {
@@ -41,8 +41,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// True in the ticks in which <see cref="TryFallAsleep"/> can succeed. They come right before a heartbeat, when the
-    /// last one has been answered, because a late answer would wake the leader again.
+    /// True in the ticks in which <see cref="TryFallAsleep"/> can succeed. The leader tries only just before a
+    /// heartbeat is due. The replies to the previous heartbeat have usually arrived by then, and a later reply would
+    /// wake the leader again.
     /// </summary>
     public bool IsSleepDue => _role == Role.Leader && _ticks - _busyTick >= _options.ElectionTicks
         && _heartbeatElapsed == _options.HeartbeatTicks - 1;
@@ -77,15 +78,17 @@ public sealed partial class RaftCore
         else if (tellsLeader && !_leader.IsNone) { Send(new HeartbeatReply(HeaderTo(_leader), 0)); }
     }
 
-    // A leader that was only paused notices no failure and keeps sleeping. A voter that has given up on it wakes it by
-    // campaigning. A learner cannot campaign, so it sends a message instead.
+    // If a sleeping leader's process was only paused, the leader notices no failure and keeps sleeping, although its
+    // followers have reported it unreachable. A voter then wakes it by campaigning. A learner cannot campaign, so it
+    // sends a heartbeat reply instead.
     private void TickLearner()
     {
         bool hasLostLeader = _leader.IsNone && _unreachable.Term == _term && !_unreachable.Leader.IsNone && _membership.IsLearner(_id);
         if (hasLostLeader && _ticks % _options.ElectionTicks == 0) { Send(new HeartbeatReply(HeaderTo(_unreachable.Leader), 0)); }
     }
 
-    // True if every entry is committed, applied and durable, and no recall or sparing request is in progress.
+    // True if every entry is committed, applied and durable, and the replica is not polling the other voters after a
+    // restart (Recall.md) or before a rebuild (Sparing.md).
     private bool IsIdle =>
         _log.LastIndex == _commit && _applied == _commit && _log.Durable == _commit && _persists.IsEmpty && !IsRecalling && _sparingId == 0;
 }

@@ -4,7 +4,8 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// Log compaction and snapshots (Raft paper, section 7). The host stores and transfers the snapshot data.
+/// Log compaction and snapshots (Raft paper, section 7). The host, which is the caller of this class, stores and
+/// transfers the snapshot data.
 /// </summary>
 public sealed partial class RaftCore
 {

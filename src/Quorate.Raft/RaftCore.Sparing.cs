@@ -3,18 +3,21 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// Sparing: before the host discards a replica with corrupt files, the replica checks that the group can do without it.
-/// Until then, it may have the only copy of entries that a lagging replica needs. See Sparing.md.
+/// The safety check before a replica with corrupt files is discarded and rebuilt. That replica may have the only copy
+/// of entries that a lagging replica needs. It therefore polls the other voters with <see cref="Recall"/> messages,
+/// which ask for their last entry and applied index, until enough of them have caught up. It can then be "spared". See
+/// Sparing.md.
 /// </summary>
 public sealed partial class RaftCore
 {
-    // The tick of each peer's last Recall. Such a peer may have lost its log, or may be about to discard it.
+    // The tick at which each peer last sent a Recall. Such a peer has restarted or has corrupt files. It may have lost
+    // its log, or may be about to discard it.
     private readonly SortedDictionary<ReplicaId, long> _lastRecallTick = [];
 
     // The tick at which each peer last reported that it has reached _requiredLast and _requiredApplied.
     private readonly SortedDictionary<ReplicaId, long> _caughtUpTick = [];
 
-    // The id of the sparing request, or 0 if there is none. The next three fields record the tick, the last entry and
+    // The id passed to AskToBeSpared, or 0 before that call. The next three fields record the tick, the last entry and
     // the applied index at the time of the request.
     private ulong _sparingId;
     private long _sparingSince;
@@ -24,7 +27,8 @@ public sealed partial class RaftCore
     /// <summary>
     /// True once a quorum of other voters has stored and applied everything that this replica had at the time of
     /// <see cref="AskToBeSpared"/>. In a group of two voters, the other voter suffices. If several replicas ask at
-    /// once, the one with the lowest id goes first.
+    /// once, the one with the lowest id may be discarded first. The result is false in joint consensus, and for one
+    /// heartbeat interval after the request.
     /// </summary>
     public bool CanBeSpared
     {

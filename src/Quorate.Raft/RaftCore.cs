@@ -30,7 +30,7 @@ public sealed partial class RaftCore
     // decreases, except in DropUnapplied.
     private LogIndex _commit;
     private LogIndex _applied; // The last index that the host has reported as applied.
-    private LogIndex _handedOut; // The last committed index that was handed to the host to apply.
+    private LogIndex _handedOut; // The last index returned in Ready.Committed, for the host to apply.
     private Membership _membership; // The membership as of _applied.
 
     // Timers, in ticks. On the leader, _electionElapsed times the quorum check and a leadership transfer.
@@ -158,6 +158,7 @@ public sealed partial class RaftCore
             return;
         }
 
+        // A restarted replica does not vote until it has checked whether its disk lost an earlier vote (Recall.md).
         if (message is RequestVote && IsRecalling) { return; }
         if (message is RequestVote { IsTransfer: false } withheld && IsVoteWithheld)
         {
@@ -253,7 +254,8 @@ public sealed partial class RaftCore
     /// <summary>
     /// Reports that the connection to the leader broke, which happens immediately when its process crashes. The
     /// follower forgets the leader and campaigns within three heartbeat intervals instead of a full election timeout.
-    /// This does not disrupt a healthy leader, because replicas that still hear from it do not grant the pre-vote.
+    /// This does not disrupt a healthy leader, because with CheckQuorum the replicas that still hear from it do not
+    /// grant the pre-vote. Without PreVote, the call has no effect.
     /// </summary>
     public void LeaderUnreachable()
     {

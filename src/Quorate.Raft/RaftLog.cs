@@ -6,7 +6,8 @@ namespace Quorate.Raft;
 
 /// <summary>
 /// A replica's log. All entries after the compacted prefix are in memory. The log also tracks which entries were handed
-/// to the host to persist (<see cref="Saved"/>) and which are on disk (<see cref="Durable"/>).
+/// to the host, the caller of <see cref="RaftCore"/>, to persist (<see cref="Saved"/>) and which are on disk
+/// (<see cref="Durable"/>).
 /// </summary>
 /// <remarks>
 /// The entries are in a ring buffer, so compaction copies nothing. Invariants: indexes are consecutive, and terms never

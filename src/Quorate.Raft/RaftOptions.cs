@@ -37,7 +37,8 @@ public sealed record RaftOptions
     public bool PreVote { get; init; } = true;
 
     /// <summary>
-    /// Whether a leader steps down if no quorum responds within an election timeout (thesis, 6.2). Default: true.
+    /// Whether a leader steps down if no quorum responds within an election timeout (thesis, 6.2). It also makes a
+    /// replica ignore vote requests while it hears from a leader (thesis, 4.2.3). Default: true.
     /// </summary>
     public bool CheckQuorum { get; init; } = true;
 

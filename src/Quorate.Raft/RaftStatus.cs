@@ -24,14 +24,16 @@ namespace Quorate.Raft;
 public sealed record RaftState(HardState HardState, SnapshotMeta Snapshot, ImmutableArray<LogEntry> Entries, LogIndex Applied)
 {
     /// <summary>
-    /// The incarnation id, which is unique to this start of the replica. A nonzero id starts a recall (Recall.md). It
-    /// is 0 for a new replica, which cannot have voted or acknowledged entries.
+    /// The incarnation id, which is unique to this start of the replica. With a nonzero id, the replica first asks the
+    /// other voters, if there are any, whether its disk has lost votes or entries (Recall.md). The id is 0 for a new
+    /// replica, which cannot have voted or acknowledged entries.
     /// </summary>
     public ulong Incarnation { get; init; }
 
     /// <summary>
     /// The last position of a log that this replica discarded because its files were corrupt, or zero. The replica
-    /// never votes for a candidate whose log ends before this position (Sparing.md).
+    /// votes for no candidate whose log ends before this position (Sparing.md), unless a recovery calls
+    /// <see cref="RaftCore.WaivePromises"/>.
     /// </summary>
     public LogPosition Promised { get; init; }
 

@@ -16,7 +16,7 @@ internal readonly record struct ReadRound(ulong Number, LogIndex Index, int Coun
 
 /// <summary>
 /// Tracks ReadIndex requests. A read first waits for a round to start, then for a quorum to confirm that round. Its
-/// result is queued for the host.
+/// result is queued for the host, which is the caller of <see cref="RaftCore"/>.
 /// </summary>
 internal sealed class ReadRounds
 {

@@ -25,8 +25,8 @@ public enum Role
 public readonly record struct ReadState(ulong Context, LogIndex Index);
 
 /// <summary>
-/// A batch of work that a replica hands to its host. The spans are valid until the next Ready is taken or this one is
-/// released.
+/// A batch of work that a replica hands to its host, which is the code that drives <see cref="RaftCore"/> and does its
+/// I/O. The spans are valid until the next Ready is taken or this one is released.
 /// </summary>
 /// <remarks>
 /// The host may overlap successive Readys, under these rules. It may send <see cref="Messages"/> immediately. It writes

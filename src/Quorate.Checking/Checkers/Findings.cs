@@ -13,7 +13,7 @@ internal sealed class Findings(History history, CheckOptions options)
     public IReadOnlyList<Violation> All => _violations;
 
     /// <summary>Records a violation, unless the rule already has one.</summary>
-    /// <param name="rule">The rule's name, in two or three words.</param>
+    /// <param name="rule">The rule's short name.</param>
     /// <param name="sentence">What was observed and why it is illegal.</param>
     /// <param name="operations">The operations that show the violation, with their labels.</param>
     public void Add(string rule, string sentence, params ReadOnlySpan<(HistoryOperation Operation, string Label)> operations)

@@ -26,7 +26,7 @@ public static class TimeDiagram
 
     /// <summary>Draws the bars, then lists them with times and lines.</summary>
     /// <param name="bars">The operations. More than 26 are only listed, not drawn.</param>
-    /// <param name="faults">The faults. Only those within the time range of the bars are shown.</param>
+    /// <param name="faults">The faults. The first eight within the time range of the bars are shown.</param>
     /// <param name="width">The width in columns. Labels are shortened to fit, down to one letter.</param>
     /// <returns>Lines that end in line feeds.</returns>
     public static string Draw(IReadOnlyList<DiagramBar> bars, IEnumerable<HistoryEvent> faults, int width)

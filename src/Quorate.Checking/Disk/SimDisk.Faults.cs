@@ -57,12 +57,12 @@ public readonly record struct SimIo(long Number, SimIoKind Kind, string Path, in
 }
 
 /// <summary>
-/// A simulated power failure. The disk rejects all calls until <see cref="SimDisk.Crash()"/>. Product code must never
-/// catch it.
+/// A simulated power failure. All file system calls then fail until <see cref="SimDisk.Crash()"/> or
+/// <see cref="SimDisk.Exit"/> restarts the disk. Product code must never catch it.
 /// </summary>
 public sealed class SimCrashException(string message) : Exception(message);
 
-/// <summary>What a crash did to the pending state.</summary>
+/// <summary>What a crash did to the pending state, which is everything that was written but not synced.</summary>
 /// <param name="KeptSectors">Pending sectors that survived.</param>
 /// <param name="LostSectors">Pending sectors that were lost.</param>
 /// <param name="TornSectors">Pending sectors that were left half written or as garbage.</param>
@@ -143,8 +143,7 @@ public sealed partial class SimDisk
     }
 
     /// <summary>
-    /// If true, the disk acknowledges syncs without performing them. Only <see cref="WriteBack"/> then makes data
-    /// durable.
+    /// If true, the disk acknowledges syncs without performing them. Call <see cref="WriteBack"/> to make data durable.
     /// </summary>
     public bool OnlySaysThatItSyncs { get; set; }
 
@@ -179,7 +178,8 @@ public sealed partial class SimDisk
     }
 
     /// <summary>
-    /// Removes all scheduled faults, the quota and any planned power failure. Lost or corrupt data is not repaired.
+    /// Clears <see cref="Fault"/>, <see cref="FailAtEvent"/>, <see cref="CrashAtChange"/> and the quota. Lost or
+    /// corrupt data is not repaired.
     /// </summary>
     public void Mend()
     {
@@ -320,7 +320,10 @@ public sealed partial class SimDisk
         if (incarnation != Incarnation) { throw new SimCrashException("this handle was opened before the crash"); }
     }
 
-    /// <summary>Returns the paths of all files, in ordinal order. It is not an I/O event.</summary>
+    /// <summary>
+    /// Returns the paths of all files, depth first, with each directory's names in ordinal order. It is not an I/O
+    /// event.
+    /// </summary>
     public IReadOnlyList<string> Files()
     {
         lock (_lock)

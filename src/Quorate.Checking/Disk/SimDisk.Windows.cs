@@ -2,17 +2,21 @@ using Quorate.Core;
 
 namespace Quorate.Checking.Disk;
 
-// Windows' file sharing rules. These errors do not count as injected faults, so a node must survive them.
+// Windows' file sharing rules. These errors occur in normal operation on Windows, so they do not count as injected
+// faults, and a node must tolerate them.
 public sealed partial class SimDisk
 {
     private const int CallsPerScan = 200;
 
     /// <summary>
-    /// True if a directory cannot be renamed while a file below it is open, and cached bytes cannot be dropped.
+    /// True to behave like Windows: a directory cannot be renamed while a file below it is open, and
+    /// <see cref="IFile.ForgetCached"/> does nothing.
     /// </summary>
     public bool HasWindowsRules { get; init; }
 
-    /// <summary>If set, it randomly fails opens, renames and deletions, as if a virus scanner held the file.</summary>
+    /// <summary>
+    /// If set, this generator makes one in 200 opens, renames and deletions fail, as if a virus scanner held the file.
+    /// </summary>
     internal Prng? Scanner { get; set; }
 
     private void FailIfScanned(SimIoKind kind, string operation, string path)

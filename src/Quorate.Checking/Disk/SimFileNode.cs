@@ -3,7 +3,8 @@ using Quorate.Core;
 namespace Quorate.Checking.Disk;
 
 /// <summary>
-/// A file's contents in two versions, current and durable, and the pending sectors that a crash may keep or lose.
+/// A file's contents in two versions, current and durable, and the pending (written but not synced) sectors that a
+/// crash may keep or lose.
 /// </summary>
 /// <remarks>
 /// The two versions share pages by copy-on-write. A page of zeros is null, so a large zero-filled file needs almost no

@@ -3,7 +3,7 @@ using Quorate.Checking.Checkers;
 
 namespace Quorate.Checking.Live;
 
-/// <summary>The result of checking a set of keys.</summary>
+/// <summary>The result of checking a set of keys for linearizability.</summary>
 /// <param name="Answered">The number of answered operations that were checked.</param>
 /// <param name="Unknown">The number of operations with an unknown outcome.</param>
 /// <param name="IsUndecided">True if a search reached its bound.</param>
@@ -15,7 +15,9 @@ internal readonly record struct KeyJudgement(int Answered, int Unknown, bool IsU
 
     /// <summary>Checks the operations of each key for linearizability.</summary>
     /// <param name="operations">All operations on the keys.</param>
-    /// <param name="withEventualReads">True to check eventual reads too, as if they were linearizable.</param>
+    /// <param name="withEventualReads">
+    /// True to check eventually consistent reads too, as if they were linearizable.
+    /// </param>
     /// <param name="failing">Receives the operations of each key that is not linearizable.</param>
     public static KeyJudgement Of(LoadOperation[] operations, bool withEventualReads, List<LoadOperation[]> failing)
     {

@@ -1,7 +1,8 @@
 namespace Quorate.Checking.Live;
 
 /// <summary>
-/// Ten keys that were in use together, and all their operations. The lock of its <see cref="LiveVerdict"/> guards it.
+/// Ten keys that the workload used during the same period (see <see cref="LoadPlan"/>), and all their operations. The
+/// lock of its <see cref="LiveVerdict"/> guards it.
 /// </summary>
 internal sealed class KeySet
 {
@@ -19,7 +20,7 @@ internal sealed class KeySet
     /// <summary>True if all operations have completed or timed out, and have been checked.</summary>
     public bool IsSettled => _open == 0 && !IsChanged;
 
-    /// <summary>True if any operation is an eventual read.</summary>
+    /// <summary>True if any operation is an eventually consistent read.</summary>
     public bool HasEventualReads { get; private set; }
 
     /// <summary>The number of operations.</summary>

@@ -6,9 +6,9 @@ using Quorate.Checking.Checkers;
 namespace Quorate.Checking.Live;
 
 /// <summary>
-/// Checks a running load for linearizability. The load reports each request before sending it and each response after
-/// receiving it, and calls <see cref="Judge"/> once a second. Times are microseconds since the start of the run.
-/// Thread-safe.
+/// Checks a running workload (the load) for linearizability, for the dashboard of the lab, Quorate's interactive
+/// fault-injection tool. The load reports each request before sending it and each response after receiving it, and
+/// calls <see cref="Judge"/> once a second. Times are microseconds since the start of the run. Thread-safe.
 /// </summary>
 /// <param name="faults">Returns the faults injected so far, for diagrams and histories.</param>
 public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
@@ -20,7 +20,7 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
     private readonly Lock _gate = new();
     private readonly SortedDictionary<int, KeySet> _sets = [];
 
-    // Each client's process number, which changes after every unknown outcome.
+    // Each client's process number in the history. As in Jepsen, it changes after every unknown outcome.
     private readonly List<int> _processes = [];
     private readonly LoadFigures _figures = new();
     private int _lastProcess;
@@ -147,7 +147,7 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
         }
     }
 
-    /// <summary>Checks the eventual reads as if they were linearizable.</summary>
+    /// <summary>Checks the eventually consistent reads as if they were linearizable.</summary>
     /// <returns>The resulting <c>verdict</c> field for the dashboard.</returns>
     public JsonObject JudgeEventualReads()
     {
@@ -177,7 +177,10 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
         }
     }
 
-    /// <summary>Adds the fields <c>load</c> and <c>verdict</c> to a scene of the dashboard.</summary>
+    /// <summary>
+    /// Adds the fields <c>load</c> and <c>verdict</c> to a scene, which is the JSON document that the dashboard
+    /// renders.
+    /// </summary>
     public void AddTo(JsonObject scene, LoadSettings load, long now)
     {
         lock (_gate)

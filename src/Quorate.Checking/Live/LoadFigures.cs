@@ -4,8 +4,9 @@ using System.Text.Json.Nodes;
 namespace Quorate.Checking.Live;
 
 /// <summary>
-/// The load's statistics for the dashboard: counts, latencies, the last minute per node, and availability gaps. The
-/// lock of its <see cref="LiveVerdict"/> guards it.
+/// The workload's statistics for the dashboard: counts, latencies, each node's outcomes in the last minute, and gaps. A
+/// gap is a period of at least 300 ms in which requests waited for the leader and none succeeded, or no write if one
+/// was waiting. The lock of its <see cref="LiveVerdict"/> guards it.
 /// </summary>
 internal sealed class LoadFigures
 {
@@ -19,7 +20,7 @@ internal sealed class LoadFigures
     private readonly SortedDictionary<int, (long From, long To)> _gaps = [];
     private int _lastGap;
     private int _openWrites;
-    private bool _wantsWrite; // The wait includes a write, so only an acknowledged write ends it.
+    private bool _wantsWrite; // True if a write is among the waiting requests. A read then does not end the gap.
     private long _waitingSince = -1; // When requests began to wait for the leader without success, or -1.
 
     /// <summary>Records a request.</summary>
@@ -35,7 +36,7 @@ internal sealed class LoadFigures
 
     /// <summary>Records a completion.</summary>
     /// <param name="operation">The completed operation.</param>
-    /// <param name="isOld">True for an eventual read that returned a stale value.</param>
+    /// <param name="isOld">True for an eventually consistent read that returned a stale value.</param>
     public void Ended(LoadOperation operation, bool isOld)
     {
         long now = operation.Returned;
@@ -56,7 +57,7 @@ internal sealed class LoadFigures
     /// <summary>Ends any open gap, because the load has paused.</summary>
     public void Stopped(long now) => EndGap(now, -1);
 
-    /// <summary>Returns the <c>load</c> field of a scene.</summary>
+    /// <summary>Returns the <c>load</c> field of the JSON document that the dashboard renders.</summary>
     public JsonObject ToJson(LoadSettings settings, long now)
     {
         while (_spans.Count > 0 && _spans.Keys.First() <= now / SpanMicros - Spans) { _spans.Remove(_spans.Keys.First()); }

@@ -3,7 +3,7 @@ using Quorate.Checking.Checkers;
 
 namespace Quorate.Checking.Live;
 
-/// <summary>The outcome of a request of the load.</summary>
+/// <summary>The outcome of a request of the generated workload (the load; see <see cref="LoadPlan"/>).</summary>
 public enum LoadOutcome
 {
     /// <summary>The request is still in flight.</summary>

@@ -3,7 +3,7 @@ using Quorate.Core;
 
 namespace Quorate.Checking.Live;
 
-/// <summary>The type of a request of the load.</summary>
+/// <summary>The type of a request of the generated workload (the load).</summary>
 public enum LoadKind
 {
     /// <summary>Sets a key.</summary>
@@ -27,9 +27,9 @@ public enum LoadKind
 public readonly record struct LoadQuestion(int Client, int Key, LoadKind Kind, int Value = 0, bool IsLast = false);
 
 /// <summary>
-/// Generates the lab's requests, both for real processes and in a simulation. It uses ten keys at a time, and switches
-/// to new ones every five seconds. Linearizability is local (Herlihy and Wing, 1990), so short histories per key
-/// suffice to check a long run. Not thread-safe.
+/// Generates the requests of the lab, Quorate's interactive fault-injection tool, for both real and simulated clusters.
+/// It uses ten keys at a time, and switches to new ones every five seconds. Linearizability is local (Herlihy and Wing,
+/// 1990), so short histories per key suffice to check a long run. Not thread-safe.
 /// </summary>
 /// <param name="random">The source of all random choices.</param>
 public sealed class LoadPlan(Prng random)

@@ -3,7 +3,10 @@ using System.Text.Json.Nodes;
 
 namespace Quorate.Checking.Live;
 
-/// <summary>The settings of the lab's load. The dashboard and files use the same JSON form.</summary>
+/// <summary>
+/// The settings of the workload of the lab, Quorate's interactive fault-injection tool. The dashboard and files use the
+/// same JSON form.
+/// </summary>
 public sealed record LoadSettings
 {
     /// <summary>The value of <see cref="Ask"/> that allows any node.</summary>
@@ -28,8 +31,9 @@ public sealed record LoadSettings
     public string Ask { get; init; } = AnyNode;
 
     /// <summary>
-    /// Returns the target node of a request, or <see cref="AnyNode"/>. With eventual reads, writes go to any node.
-    /// Otherwise an isolated node would block them, and no read could become stale.
+    /// Returns the target node of a request, or <see cref="AnyNode"/>. Final reads (<see cref="LoadQuestion.IsLast"/>)
+    /// go to any node. So do writes if reads are eventually consistent: an isolated target would block the writes, and
+    /// no read could become stale.
     /// </summary>
     public string NodeFor(in LoadQuestion question) => question.IsLast || (HasEventualReads && question.Kind == LoadKind.Write) ? AnyNode : Ask;
 

@@ -4,7 +4,8 @@ using Quorate.Checking.Checkers;
 namespace Quorate.Checking.Live;
 
 /// <summary>
-/// A counterexample for the dashboard: the clients' operations as bars, the faults, and the contradiction.
+/// Converts a linearizability violation to JSON for the dashboard's timeline: the clients' operations and the faults as
+/// bars, and sentences that explain the contradiction.
 /// </summary>
 internal static class ViolationPicture
 {
@@ -40,8 +41,8 @@ internal static class ViolationPicture
     private static string InClients(string text) => text.Replace("process ", "client ", StringComparison.Ordinal);
 
     /// <summary>
-    /// Finds two values that must each precede the other. If values are unique, every violation that involves more than
-    /// one value contains such a pair (see <see cref="Zones"/>).
+    /// Finds two values that must each precede the other. If values are unique, any cycle of ordering constraints
+    /// between values contains such a pair (see <see cref="Zones"/>).
     /// </summary>
     /// <returns>The operation that reveals the contradiction, and the sentences that explain it.</returns>
     private static (HistoryOperation Odd, string[] Order) Contradiction(HistoryOperation[] operations)

@@ -15,26 +15,26 @@ public enum OpenMode
 
 /// <summary>
 /// The file system for deterministic code: synchronous, positional I/O that reports every error. Paths use '/' and are
-/// relative to the node's data directory. Quorate.Node has the real implementation, and Quorate.Checking the simulated
-/// one.
+/// relative to a root, usually the node's data directory. Quorate.Node has the real implementation, and
+/// Quorate.Checking the simulated one.
 /// </summary>
 /// <remarks>
-/// Nothing is durable before an fsync. File contents need <see cref="IFile.Sync"/>. Creating, renaming, linking or
-/// deleting a name needs <see cref="SyncDirectory"/> on its directory. All calls throw <see cref="DiskException"/> on
-/// an I/O error. Different threads may use different files concurrently.
+/// Nothing is guaranteed to be durable before an fsync. File contents need <see cref="IFile.Sync"/>. Creating,
+/// renaming, linking or deleting a name needs <see cref="SyncDirectory"/> on its directory. Calls throw
+/// <see cref="DiskException"/> on an I/O error. Different threads may use different files concurrently.
 /// </remarks>
 public interface IFileSystem
 {
     /// <summary>
-    /// False while nearly all small reads hit the page cache, in which case <see cref="IFile.Prefetch"/> only adds
-    /// overhead.
+    /// True if small reads often wait for the disk, so that <see cref="IFile.Prefetch"/> is worthwhile. False while
+    /// nearly all of them hit the page cache, and on platforms that cannot prefetch.
     /// </summary>
     bool ReadsWait => true;
 
     /// <summary>
     /// True if user data is encrypted. The log and manifests must then use <see cref="NewCipher"/>. Other files are
-    /// encrypted transparently, and can only be appended to, until their first sync. A read of a damaged part throws
-    /// <see cref="CorruptFileException"/>, after it has returned the bytes before that exception's offset.
+    /// encrypted transparently. They are append-only, and cannot be written after their first sync. A read of a damaged
+    /// range fills the buffer up to the damage, and then throws <see cref="CorruptFileException"/> with that offset.
     /// </summary>
     bool IsEncrypted => false;
 
@@ -86,10 +86,13 @@ public interface IFile : IDisposable
     /// <returns>The number of bytes read.</returns>
     int Read(long offset, Span<byte> buffer);
 
-    /// <summary>Drops a range from the page cache, so that the next read comes from the disk.</summary>
+    /// <summary>
+    /// Asks the kernel to drop a range from the page cache, so that the next read comes from the disk. This is best
+    /// effort: dirty pages stay, and the call does nothing on platforms without posix_fadvise.
+    /// </summary>
     void ForgetCached(long offset, long length);
 
-    /// <summary>Hints that a range will be read soon. It never blocks or fails, and may do nothing.</summary>
+    /// <summary>Hints that a range will be read soon. It does not wait for the data, and may do nothing.</summary>
     void Prefetch(long offset, long length)
     {
     }
@@ -113,7 +116,7 @@ public interface IFile : IDisposable
     void Sync();
 }
 
-/// <summary>The cause of an I/O error.</summary>
+/// <summary>The cause of an I/O error. The corresponding Windows errors map to the same values.</summary>
 public enum DiskFault
 {
     /// <summary>EIO, or any error not listed below.</summary>
@@ -122,10 +125,10 @@ public enum DiskFault
     /// <summary>ENOSPC or EDQUOT.</summary>
     Full,
 
-    /// <summary>ENOENT.</summary>
+    /// <summary>ENOENT or ENOTDIR.</summary>
     NotFound,
 
-    /// <summary>EEXIST.</summary>
+    /// <summary>EEXIST or ENOTEMPTY.</summary>
     Exists,
 
     /// <summary>EACCES, EPERM or EROFS.</summary>
@@ -165,7 +168,10 @@ public sealed class DiskException : IOException
     public string FilePath { get; }
 }
 
-/// <summary>Durable data does not read back as it was written. Corrupt data is never skipped or served.</summary>
+/// <summary>
+/// Durable data does not read back as it was written. Readers throw this instead of returning corrupt data. A dump
+/// continues past it only if the operator passes <c>--skip-damaged</c>.
+/// </summary>
 public sealed class CorruptFileException : IOException
 {
     /// <summary>Creates the exception.</summary>
@@ -180,7 +186,10 @@ public sealed class CorruptFileException : IOException
     /// <summary>The damaged file.</summary>
     public string FilePath { get; }
 
-    /// <summary>Names the data that a dump could not read. It may quote a key, so the message leaves it out.</summary>
+    /// <summary>
+    /// Describes the data that a dump or backup could not read, or null. It may contain a user's key, so it is not part
+    /// of the exception's message.
+    /// </summary>
     public string? LostData { get; init; }
 
     /// <summary>The byte offset of the corruption.</summary>

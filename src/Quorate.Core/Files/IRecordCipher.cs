@@ -1,6 +1,9 @@
 namespace Quorate.Core;
 
-/// <summary>The files that are overwritten, and therefore encrypt each record instead of each page.</summary>
+/// <summary>
+/// The types of files that are overwritten in place. They are encrypted per record, while other files are encrypted per
+/// page.
+/// </summary>
 public enum RecordFile
 {
     /// <summary>A segment of the write-ahead log.</summary>
@@ -11,8 +14,8 @@ public enum RecordFile
 }
 
 /// <summary>
-/// Authenticated encryption of single records. Each stored record names its key and has a random nonce, so it may
-/// overwrite any other. Used by one thread at a time.
+/// Authenticated encryption of single records. Each stored record names its key and has a random nonce, so overwriting
+/// a record does not reuse a nonce. Used by one thread at a time.
 /// </summary>
 public interface IRecordCipher : IDisposable
 {

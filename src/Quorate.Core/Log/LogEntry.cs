@@ -20,7 +20,7 @@ public enum EntryKind : byte
     /// <summary>The no-op entry that a new leader appends (Raft paper, section 8).</summary>
     Empty = 0,
 
-    /// <summary>Commands for the state machine, in Replication's encoding.</summary>
+    /// <summary>Commands for the state machine, encoded by Quorate.Replication.</summary>
     Command = 1,
 
     /// <summary>A membership change, in Quorate.Raft's encoding.</summary>

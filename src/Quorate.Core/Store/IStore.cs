@@ -18,8 +18,8 @@ public interface IStoreReader
     /// Finds the first key at or after <paramref name="from"/> that starts with <paramref name="prefix"/>.
     /// </summary>
     /// <param name="prefix">
-    /// Exactly the filter prefix of the wanted keys (<see cref="IStateMachine.FilterPrefixLength"/>), so that filters
-    /// can rule out tables.
+    /// Exactly the filter prefix of the wanted keys (<see cref="IStateMachine.FilterPrefixLength"/>), so that the
+    /// filters of SST files can rule them out.
     /// </param>
     /// <param name="from">Starts with the prefix.</param>
     /// <param name="key">Valid as long as <paramref name="value"/>.</param>
@@ -82,7 +82,10 @@ public interface ICursor : IDisposable
     /// <summary>The head of the current value. Valid until the cursor moves.</summary>
     ValueHead Head => new(Value);
 
-    /// <summary>The <see cref="RowHash.OfValue"/> of that value. The engine seldom reads a value file for it.</summary>
+    /// <summary>
+    /// The <see cref="RowHash.OfValue"/> of the current value. For a value in a separate value file, the engine can
+    /// usually return a stored hash without reading that file.
+    /// </summary>
     ulong ValueHash => RowHash.OfValue(Value);
 
     /// <summary>Moves to the first key. False if there is none.</summary>
@@ -133,7 +136,10 @@ public interface IReadView : IStoreReader, IDisposable
     ICursor OpenScan(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, Action<byte[]>? skipped) =>
         OpenCursor(lower, upper);
 
-    /// <summary>Replaces the notes that the store keeps in memory about the contents of key ranges.</summary>
+    /// <summary>
+    /// Caches one opaque value (a note) for each key range, such as a digest of its rows, and replaces all earlier
+    /// notes. The store keeps them in memory. Incremental backups use them to skip unchanged ranges.
+    /// </summary>
     /// <param name="ranges">In ascending order, from the empty key on. Each range ends where the next begins.</param>
     void KeepNotes(IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges)
     {
@@ -159,8 +165,8 @@ public interface IReadView : IStoreReader, IDisposable
 }
 
 /// <summary>
-/// Write access for a state machine while it applies commands. The machine sees its own writes immediately. Views see
-/// them only after the host publishes them.
+/// Write access for a state machine while it applies commands. The machine sees its own writes immediately. Snapshots
+/// (<see cref="IReadView"/>) see them only after the host, the replica that runs the machine, has published them.
 /// </summary>
 public interface IStoreWriter : IStoreReader
 {

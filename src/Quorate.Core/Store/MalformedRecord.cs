@@ -1,12 +1,13 @@
 namespace Quorate.Core;
 
 /// <summary>
-/// A state machine trusts its store, so it reports a malformed record as a bug. Code that may give it the records of a
-/// backup uses this class to recognize that report.
+/// Recognizes the exceptions that a malformed record can cause. A state machine trusts its store and does not validate
+/// records, so a bad one fails like a bug. Code that passes untrusted records to a machine, such as those of a backup,
+/// uses this class to report bad input instead.
 /// </summary>
 public static class MalformedRecord
 {
-    /// <summary>True if a malformed record can cause the exception. It never causes a failure of a disk.</summary>
+    /// <summary>True if a malformed record can cause the exception. False for I/O errors.</summary>
     public static bool MayCause(Exception failure) => failure is InvalidDataException or InvariantException
         or ArgumentException or IndexOutOfRangeException or ArithmeticException or FormatException
         or KeyNotFoundException or NullReferenceException or NotSupportedException

@@ -3,7 +3,10 @@ using System.IO.Hashing;
 
 namespace Quorate.Core;
 
-/// <summary>The hashes by which backups recognize rows. Tables and backups store them, so they never change.</summary>
+/// <summary>
+/// The hashes by which incremental backups detect unchanged rows. SST files and backups store them, so the algorithms
+/// must not change.
+/// </summary>
 public static class RowHash
 {
     /// <summary>The length of a fingerprint.</summary>
@@ -15,7 +18,7 @@ public static class RowHash
     /// <summary>Returns the fingerprint of a row: its length in the high 32 bits, and a hash in the others.</summary>
     public static UInt128 Of(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Of(key, value.Length, OfValue(value));
 
-    /// <summary>Returns the same fingerprint without the value.</summary>
+    /// <summary>Returns the same fingerprint from the value's length and hash.</summary>
     public static UInt128 Of(ReadOnlySpan<byte> key, int valueLength, ulong valueHash)
     {
         Span<byte> both = stackalloc byte[Bytes + sizeof(ulong)];

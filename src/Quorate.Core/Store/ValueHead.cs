@@ -1,6 +1,9 @@
 namespace Quorate.Core;
 
-/// <summary>The part of a value that is available without reading a value file.</summary>
+/// <summary>
+/// The prefix of a value that is stored in the SST file itself. The engine may keep a large value in a separate value
+/// file (a blob file, in RocksDB's terms), and the prefix is available without reading that file.
+/// </summary>
 /// <param name="bytes">The first bytes of the value.</param>
 /// <param name="length">The length of the whole value.</param>
 public readonly ref struct ValueHead(ReadOnlySpan<byte> bytes, int length)
@@ -12,8 +15,8 @@ public readonly ref struct ValueHead(ReadOnlySpan<byte> bytes, int length)
     }
 
     /// <summary>
-    /// At least the bytes that <see cref="IStateMachine.HeadLength"/> names. Replicas differ in how many more there
-    /// are, so no result may depend on that.
+    /// The prefix, which has at least the length that <see cref="IStateMachine.HeadLength"/> returned. It may be longer
+    /// on some replicas than on others, so results must not depend on its length.
     /// </summary>
     public ReadOnlySpan<byte> Bytes { get; } = bytes;
 

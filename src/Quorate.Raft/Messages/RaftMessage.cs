@@ -73,12 +73,15 @@ public sealed record AppendEntriesReply(MessageHeader Header, bool Accepted, Log
 /// </summary>
 /// <param name="Header">The header, with the leader's term.</param>
 /// <param name="Commit">The minimum of the leader's commit index and the follower's match index.</param>
-/// <param name="ReadRound">The newest read round that awaits confirmation, or 0.</param>
+/// <param name="ReadRound">
+/// The number of the newest batch of reads that awaits confirmation, 0 if there is none, or <see cref="SleepRound"/>.
+/// </param>
 public sealed record Heartbeat(MessageHeader Header, LogIndex Commit, ulong ReadRound) : RaftMessage(Header)
 {
     /// <summary>
-    /// A reserved round number that tells the follower to sleep (see Sleep.md). A follower that cannot sleep, or whose
-    /// release does not know this number, responds as usual, which wakes the leader.
+    /// A reserved round number that tells the follower of an idle group to sleep, which means to stop its election
+    /// timer (see Sleep.md). A follower that cannot sleep, or whose release does not know this number, responds as
+    /// usual, which wakes the leader.
     /// </summary>
     public const ulong SleepRound = (1UL << 62) - 1;
 
@@ -96,7 +99,7 @@ public sealed record HeartbeatReply(MessageHeader Header, ulong ReadRound) : Raf
 /// <summary>A candidate's request for a vote (Raft paper, figure 2) or a pre-vote (thesis, 9.6).</summary>
 /// <param name="Header">The header, with the term of the election.</param>
 /// <param name="Last">The last entry of the candidate's log.</param>
-/// <param name="IsPreVote">True for a pre-vote, which changes no replica's term or vote.</param>
+/// <param name="IsPreVote">True for a pre-vote, which changes neither the term nor the vote of the receiver.</param>
 /// <param name="IsTransfer">
 /// True for a leadership transfer or a forced election. The voter then considers the request even if it has recently
 /// heard from a leader.
@@ -105,7 +108,10 @@ public sealed record RequestVote(MessageHeader Header, LogPosition Last, bool Is
     : RaftMessage(Header);
 
 /// <summary>The response to a <see cref="RequestVote"/>. A real vote is sent only after it is durable.</summary>
-/// <param name="Header">The header, with the term of the election if granted, and otherwise the voter's term.</param>
+/// <param name="Header">
+/// The header, with the term of the election if granted, and otherwise the voter's term.
+/// <see cref="RaftCore.RefuseAsRemoved"/> uses the candidate's term if that is higher.
+/// </param>
 /// <param name="IsPreVote">True if this responds to a pre-vote.</param>
 /// <param name="Granted">True if the vote is granted.</param>
 /// <param name="Committed">
@@ -116,8 +122,9 @@ public sealed record RequestVoteReply(MessageHeader Header, bool IsPreVote, bool
     : RaftMessage(Header);
 
 /// <summary>
-/// A snapshot from the leader, for a follower that cannot catch up from the log. The host transfers the data, and
-/// passes this message to <see cref="RaftCore.Step"/> once all of it is verified and on disk.
+/// A snapshot from the leader, for a follower that cannot catch up from the log. The host (the code that drives
+/// <see cref="RaftCore"/>) transfers the data, and passes this message to <see cref="RaftCore.Step"/> once all of it is
+/// verified and on disk.
 /// </summary>
 /// <param name="Header">The header, with the leader's term.</param>
 /// <param name="Snapshot">The position and membership of the snapshot.</param>
@@ -131,7 +138,7 @@ public sealed record InstallSnapshot(MessageHeader Header, SnapshotMeta Snapshot
 /// <param name="Header">The header, with the leader's term.</param>
 public sealed record TimeoutNow(MessageHeader Header) : RaftMessage(Header)
 {
-    /// <summary>True if the new leadership is pinned. See <see cref="RaftCore.IsPinned"/>.</summary>
+    /// <summary>True if an operator has chosen the new leader. See <see cref="RaftCore.IsPinned"/>.</summary>
     public bool Pins { get; init; }
 
     /// <inheritdoc/>
@@ -159,7 +166,9 @@ public sealed record ReadIndexReply(MessageHeader Header, ulong Context, LogInde
 /// its disk may have lost (Recall.md). A replica with corrupt files sends it before it is rebuilt (Sparing.md).
 /// </summary>
 /// <param name="Header">The header, with the sender's term. The receiver does not adopt that term.</param>
-/// <param name="RequestId">The sender's incarnation id, or the id of its sparing request. The reply returns it.</param>
+/// <param name="RequestId">
+/// An id that is unique to this start of the sender, or to its request to be rebuilt. The reply returns it.
+/// </param>
 public sealed record Recall(MessageHeader Header, ulong RequestId) : RaftMessage(Header);
 
 /// <summary>
@@ -168,15 +177,19 @@ public sealed record Recall(MessageHeader Header, ulong RequestId) : RaftMessage
 /// </summary>
 /// <param name="Header">The header, with the sender's term.</param>
 /// <param name="RequestId">The id from the request.</param>
-/// <param name="Last">The sender's last entry, or its vote floor if that is more up to date.</param>
+/// <param name="Last">
+/// The sender's last entry, or its vote floor if that is more up to date. The vote floor is the log position that the
+/// sender requires of candidates because it may have acknowledged entries up to there.
+/// </param>
 /// <param name="Applied">The sender's applied index.</param>
 /// <param name="Membership">The membership as of that index.</param>
 public sealed record RecallReply(MessageHeader Header, ulong RequestId, LogPosition Last, LogIndex Applied, Membership Membership)
     : RaftMessage(Header);
 
 /// <summary>
-/// Replaces an accepting <see cref="AppendEntriesReply"/> while the follower's recall is in progress. The leader
-/// continues to replicate, but does not count the follower's entries toward a quorum.
+/// Replaces an accepting <see cref="AppendEntriesReply"/> while a restarted follower is still checking for lost votes
+/// and entries (see <see cref="Recall"/>). The leader continues to replicate, but does not count the follower's entries
+/// toward a quorum.
 /// </summary>
 /// <param name="Header">The header, with the follower's term.</param>
 /// <param name="Index">The index up to which the follower's durable log matches the leader's.</param>

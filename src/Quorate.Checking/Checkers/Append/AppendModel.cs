@@ -7,6 +7,8 @@ namespace Quorate.Checking.Checkers;
 /// </summary>
 internal sealed class AppendModel : IModel
 {
+    // The classes of dependency cycles, named as in Adya's thesis (1999), from the most severe to the least. If
+    // IsAdjacentForbidden is true, only cycles without two adjacent anti-dependencies count.
     private static readonly (string Name, Dependency Kinds, bool IsAdjacentForbidden, string Means)[] Stages =
     [
         ("G0", Dependency.Write, false, "the transactions' appends are interleaved"),

@@ -123,6 +123,10 @@ internal sealed class AppendParser
         list.Reads.Add(read);
     }
 
+    /// <summary>
+    /// What one transaction has seen of one list: the values of other transactions, from its first read, and its own
+    /// appends.
+    /// </summary>
     private sealed class Known
     {
         public string[]? Others { get; set; }

@@ -135,8 +135,8 @@ internal sealed class CycleSearch
         return parts;
     }
 
-    // A breadth-first search within the component. Auxiliary nodes cost nothing, so the length is the number of
-    // transactions.
+    // A breadth-first search within the component. The graph's auxiliary nodes, which are not transactions, add no
+    // length, so the length is the number of transactions.
     private DependencyEdge[] ShortestFrom(int start)
     {
         var cameBy = new Dictionary<int, (int State, DependencyEdge Edge)>();

@@ -18,7 +18,8 @@ internal static class CycleText
             if (graph.IsTransaction(edge.From)) { first = edge; }
             if (!graph.IsTransaction(edge.To)) { continue; }
 
-            // For a path through an auxiliary node, the first edge has the type and the last edge has the append.
+            // A dependency may be a path through auxiliary nodes (see DependencyGraph). Its first edge then has the
+            // dependency's type, and its last edge has the append.
             text.AppendLine(CultureInfo.InvariantCulture, $"  {Name(graph, first.From)} comes before {Name(graph, edge.To)}: {Why(first.Kind, edge.Append)}");
         }
 

@@ -31,8 +31,9 @@ internal readonly record struct DependencyEdge(int From, int To, Dependency Kind
 
 /// <summary>
 /// The dependency graph of the committed transactions. Auxiliary nodes, numbered after the transactions, keep the
-/// number of edges linear. One chain of completion times represents real time. One node per list connects the readers
-/// of its whole known order to its unobserved appends.
+/// number of edges linear. A chain of them, one per completion time, represents real-time order. Each list may have one
+/// more. It stands for the anti-dependencies from all transactions that read the list's longest observed version to all
+/// appends that no read observed.
 /// </summary>
 internal sealed class DependencyGraph
 {

@@ -1,8 +1,8 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>
-/// Checks one response against the current state of the <see cref="StoreTable"/>. Where that state is uncertain, any
-/// possible response is accepted.
+/// Checks one etcd response against the replayed state in the <see cref="StoreTable"/>. Where writes of unknown outcome
+/// leave that state uncertain, any possible response is accepted.
 /// </summary>
 internal sealed class AnswerRules(StoreTable table, Findings findings)
 {
@@ -125,7 +125,9 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
         return isKnown ? true : null;
     }
 
-    /// <summary>Reports that the observed effects of an unanswered transaction belong to the wrong branch.</summary>
+    /// <summary>
+    /// Reports that the observed effects of a transaction that got no response belong to the wrong branch.
+    /// </summary>
     public void ReportBranch(EtcdOperation by, long revision, bool holds, EtcdOperation seenBy) => findings.Add(
         "wrong branch",
         $"A transaction without an answer was seen to have made revision {revision}. Its conditions {(holds ? "held" : "did not hold")} in the "

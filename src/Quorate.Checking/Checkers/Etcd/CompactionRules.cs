@@ -1,7 +1,7 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>
-/// Checks that, once a compaction is acknowledged, all later requests for revisions below it are rejected.
+/// Checks that, once a compaction is acknowledged, all later linearizable requests for revisions below it are rejected.
 /// </summary>
 internal static class CompactionRules
 {

@@ -1,8 +1,9 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>
-/// Renumbers the revisions of a history consecutively. A recovery makes revisions jump to a time in microseconds, which
-/// would otherwise look like missing revisions.
+/// Renumbers the revisions of a history consecutively. After a restore or a recovery from quorum loss, Quorate begins a
+/// new epoch, whose revisions continue from the current Unix time in microseconds. Without renumbering, the revisions
+/// that this jump skips would look like lost writes.
 /// </summary>
 /// <param name="jumps">The last revision before each jump and the first one after it, oldest first.</param>
 internal sealed class EpochJumps((long Last, long First)[] jumps)
@@ -12,8 +13,8 @@ internal sealed class EpochJumps((long Last, long First)[] jumps)
     private const int MaxNumberings = 256;
 
     /// <summary>
-    /// Returns the possible numberings. There can be several, because unanswered writes may have created unobserved
-    /// revisions before a jump.
+    /// Returns the possible numberings, up to a limit. There can be several, because writes that got no response may
+    /// have created unobserved revisions before a jump.
     /// </summary>
     public static IEnumerable<EtcdOperation[]> Numberings(EtcdOperation[] operations)
     {
@@ -51,7 +52,8 @@ internal sealed class EpochJumps((long Last, long First)[] jumps)
     private static IEnumerable<long> ModsOf(IEnumerable<EtcdKv?> kvs) =>
         kvs.OfType<EtcdKv>().Select(static kv => kv.Mod);
 
-    // Several compactions within one jump get the same number, so only the first of them stays.
+    // Compactions at skipped revisions may be renumbered to the same revision, which would look like compacting it
+    // twice. Such duplicates are dropped.
     private EtcdOperation[] Renumber(EtcdOperation[] operations)
     {
         HashSet<long> compacted =
@@ -89,7 +91,7 @@ internal sealed class EpochJumps((long Last, long First)[] jumps)
         _ => request,
     };
 
-    // No key has a skipped revision.
+    // No key has a skipped revision, so an equality test against one becomes a test against -1.
     private EtcdRequest.Compare Renumber(EtcdRequest.Compare compare) => compare.Target is not ("mod" or "create")
         ? compare
         : compare with

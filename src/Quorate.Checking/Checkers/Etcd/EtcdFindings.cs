@@ -1,6 +1,6 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>Findings about etcd operations.</summary>
+/// <summary>Adds violations that involve etcd operations to <see cref="Findings"/>.</summary>
 internal static class EtcdFindings
 {
     /// <summary>Records a violation. Null operations are skipped.</summary>

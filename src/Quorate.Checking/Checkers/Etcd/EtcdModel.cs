@@ -11,10 +11,11 @@ namespace Quorate.Checking.Checkers;
 /// ordered by UTF-16 code unit, which matches etcd's byte order below U+D800.
 ///
 /// The model is sound: it never rejects a history that etcd's guarantees allow. It is complete if all writes were
-/// answered. The effect of an unanswered write is inferred from any response that shows it. If none does, every
-/// possible response is accepted.
+/// answered, which means that their outcome is known. The effect of an unanswered write is inferred from any response
+/// that shows it. If none does, every possible response is accepted.
 ///
-/// The cost is O(n log n) plus the keys that ranges cover. DESIGN.md in this folder lists the fields of each operation.
+/// The cost is O(n log n) plus the keys that ranges cover, plus all changes for each watch of a range. DESIGN.md in
+/// this folder lists the fields of each operation.
 /// </remarks>
 internal sealed class EtcdModel : IModel
 {
@@ -72,8 +73,8 @@ internal sealed class EtcdModel : IModel
         };
     }
 
-    // An unanswered write without an assigned revision may have created any unassigned missing revision whose deadline
-    // is not before its request.
+    // A missing revision is one that no acknowledged write created. An unanswered write that was not matched to one may
+    // have created any unmatched missing revision, unless a client had seen that revision before the write was sent.
     private static void MarkOpen(StoreTable table, UnknownWrite[] unknown, RevisionOrder order, Sightings sightings)
     {
         long[] open = [.. order.Gaps.Where(g => sightings.MadeBy(g) is null)];

@@ -15,7 +15,9 @@ internal sealed class KeyVersion
     /// <summary>The value, or null if unknown.</summary>
     public string? Value { get; private set; }
 
-    /// <summary>The create revision, or 0 if unknown because an unanswered write may have come earlier.</summary>
+    /// <summary>
+    /// The create revision, or 0 if unknown because a write of unknown outcome may have come earlier.
+    /// </summary>
     public long Create { get; private set; }
 
     /// <summary>The number of puts since the key was created, or 0 if unknown.</summary>

@@ -1,8 +1,9 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>
-/// Checks the order of revisions. Each write has its own revision, a revision is missing only if an unanswered write
-/// may have created it, and revisions agree with real time.
+/// Checks the order of revisions. Each write must have its own revision, and revisions must agree with real time. A
+/// missing revision (a gap) is one that no acknowledged write created. It is legal only if an unanswered write, whose
+/// outcome is unknown, may have created it.
 /// </summary>
 /// <remarks>
 /// A revision existed by the time a client observed it. Its deadline is therefore the time of the first response with

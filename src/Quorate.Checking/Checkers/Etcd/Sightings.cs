@@ -1,6 +1,8 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>An observed effect of a missing revision on one key.</summary>
+/// <summary>
+/// An observed effect on one key of a missing revision, which is a revision that no acknowledged write created.
+/// </summary>
 /// <param name="Kv">The version, or null if the key was deleted.</param>
 /// <param name="By">The operation that observed it.</param>
 /// <param name="IsBoth">True if the revision both set and deleted the key, in an unknown order.</param>
@@ -8,7 +10,7 @@ internal sealed record Sighting(EtcdKv? Kv, EtcdOperation By, bool IsBoth = fals
 
 /// <summary>
 /// Infers the effects of the missing revisions from all observed versions and events, and assigns those revisions to
-/// unanswered writes.
+/// writes of unknown outcome.
 /// </summary>
 internal sealed class Sightings
 {

@@ -1,7 +1,8 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>
-/// Replays all writes in revision order, and checks every response against the store at its revision.
+/// Replays all writes in revision order, and checks every response against the store at its revision. A missing
+/// revision (a gap) is one that no acknowledged write created. Its effects are inferred from what clients observed.
 /// </summary>
 internal sealed class StoreReplay
 {
@@ -159,6 +160,7 @@ internal sealed class StoreReplay
         }
     }
 
+    // Applies the changes that clients observed at a missing revision.
     private void Show(long gap, IReadOnlyDictionary<string, Sighting> seen, EtcdOperation? by)
     {
         foreach ((string name, Sighting sighting) in seen)
@@ -170,6 +172,8 @@ internal sealed class StoreReplay
         }
     }
 
+    // Handles a transaction of unknown outcome whose exact effects cannot be determined. It applies the observed
+    // changes, and marks the other keys that the transaction may have written as uncertain.
     private void ShowPartOf(EtcdRequest request, long gap, IReadOnlyDictionary<string, Sighting> seen, EtcdOperation by)
     {
         Show(gap, seen, by);

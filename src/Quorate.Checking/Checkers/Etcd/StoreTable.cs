@@ -9,16 +9,26 @@ namespace Quorate.Checking.Checkers.Etcd;
 /// <param name="Before">The key's state at the previous revision, or null if unknown.</param>
 internal sealed record Change(long Revision, string Key, bool IsPut, bool IsCertain, KeyVersion After, KeyVersion? Before);
 
-/// <summary>The store's state during a replay. It marks the keys whose state is uncertain.</summary>
+/// <summary>
+/// The etcd store's state during a replay. Keys are identified by their index in <see cref="Keys"/>. A key's state is
+/// uncertain if it may have changed at a missing revision (a gap), which is a revision that no acknowledged write
+/// created.
+/// </summary>
 internal sealed class StoreTable
 {
     private readonly KeyVersion[] _versions;
+
+    // For each key: the last revision that may have set or deleted it without being observed.
     private readonly long[] _mayBePutAt;
     private readonly long[] _mayBeDeletedAt;
+
+    // For each key: the first gap at which a write of unknown outcome and revision may have set or deleted it.
     private readonly long[] _putGapsFrom;
     private readonly long[] _deleteGapsFrom;
+
+    // All changes so far, including uncertain ones.
     private readonly List<Change> _changes = [];
-    private long _lastOpenGap;
+    private long _lastOpenGap; // The last replayed gap that is not assigned to any write.
 
     /// <param name="keys">All keys of the history, sorted by code unit.</param>
     public StoreTable(string[] keys)
@@ -38,7 +48,7 @@ internal sealed class StoreTable
     public IReadOnlyList<Change> Changes => _changes;
 
     /// <summary>
-    /// Records that an unanswered write may have set or deleted the keys, at any missing revision from
+    /// Records that a write of unknown outcome may have set or deleted the keys, at any missing revision from
     /// <paramref name="fromGap"/> on.
     /// </summary>
     public void MayChange(KeySpan span, long fromGap, bool isPut)

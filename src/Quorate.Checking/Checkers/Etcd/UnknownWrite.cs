@@ -1,13 +1,16 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>A change that happened at most once: an unanswered write, or the expiry of a lease.</summary>
+/// <summary>
+/// A change that may or may not have happened, and at most once: a write that got no response, or the expiry of a
+/// lease.
+/// </summary>
 /// <param name="invoked">The earliest time at which it can have happened.</param>
 internal abstract class UnknownWrite(long invoked)
 {
     /// <summary>The earliest time at which it can have happened.</summary>
     public long Invoked { get; } = invoked;
 
-    /// <summary>The revision that observations have assigned to it, or 0.</summary>
+    /// <summary>The revision that it created, if that could be inferred from responses; otherwise 0.</summary>
     public long Revision { get; set; }
 
     /// <summary>True if it may set the key to the value. A null value matches any value.</summary>

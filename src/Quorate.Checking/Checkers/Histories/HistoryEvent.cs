@@ -54,7 +54,7 @@ public sealed class HistoryEvent
     /// <summary>False if the operation ran and its comparison failed.</summary>
     public bool Applied { get; private init; }
 
-    /// <summary>Microseconds on the history's one clock.</summary>
+    /// <summary>The time in microseconds. All events of a history use the same clock.</summary>
     public long Time { get; private init; }
 
     /// <summary>The line number in the file, from 1, or 0 for an event created in memory.</summary>

@@ -13,7 +13,9 @@ namespace Quorate.Checking.Checkers;
 /// </param>
 internal sealed record LogMember(HistoryOperation Operation, long Generation, string By, long Offset, long Asked);
 
-/// <summary>An offset commit by a group member. It is recorded under a separate process.</summary>
+/// <summary>
+/// An offset commit by a group member. The history records it under a different process number than the member's polls.
+/// </summary>
 /// <param name="Operation">The operation.</param>
 /// <param name="Generation">The last generation that the member knew.</param>
 /// <param name="Offset">The next offset to be read.</param>
@@ -22,8 +24,8 @@ internal sealed record LogCommit(HistoryOperation Operation, long Generation, lo
 
 /// <summary>
 /// Checks the single consumer group of a history. A partition has one owner per generation, which starts at the
-/// committed offset. The group skips no record that no member received. For each record that the group has consumed,
-/// its output record (<c>of</c>) exists exactly once.
+/// committed offset. The group skips no record that no member received. In a consume-transform-produce workload, each
+/// output record names its input in the field <c>of</c>, and each consumed record must have exactly one output.
 /// </summary>
 internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Findings findings)
 {
@@ -70,8 +72,9 @@ internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Fin
         }
     }
 
-    // Acknowledged commits of earlier generations precede this assignment. An unanswered commit may take effect late
-    // and lower the offset, but not after a commit of a later generation by another member.
+    // A member must start at an offset that was committed, and not before the last acknowledged commit that precedes
+    // its assignment. The exception is a commit of unknown outcome, which may take effect late and lower the offset. It
+    // cannot do so after another member's commit in a later generation.
     private void CheckBegin(LogPartition partition, LogMember member)
     {
         LogCommit? last = partition.Commits

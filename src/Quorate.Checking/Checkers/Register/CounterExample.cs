@@ -46,7 +46,8 @@ internal sealed class CounterExample
         return decision.Kind == VerdictKind.Violated;
     }
 
-    // Every prefix of a legal history is legal, if the operations that are open at its end count as unanswered.
+    // Every prefix of a legal history is legal, if the operations that are still in flight at its end are given an
+    // unknown outcome.
     private IReadOnlyList<RegisterOperation> ShortestPrefix(IReadOnlyList<RegisterOperation> failing)
     {
         long[] ends = [.. failing.Where(o => !o.IsUnknown).Select(o => o.Returned).Distinct().Order()];
@@ -79,8 +80,8 @@ internal sealed class CounterExample
     }
 
     // A suffix of a legal history is legal if the register may start with any earlier value. Synthetic writes at the
-    // start represent those values. Operations that are open then may already have taken effect, so they count as
-    // unanswered.
+    // start represent those values. Operations that are in flight then may already have taken effect, so they are given
+    // an unknown outcome.
     private static List<RegisterOperation> Suffix(RegisterOperation[] operations, long start)
     {
         var suffix = operations
@@ -102,7 +103,8 @@ internal sealed class CounterExample
     private static RegisterOperation Open(RegisterOperation o) =>
         o with { Returned = long.MaxValue, Kind = o.Kind == RegisterKind.Write ? o.Kind : RegisterKind.Attempt };
 
-    // Weakens a swap to a blind write, so that the operations before it can be removed.
+    // Weakens a successful compare-and-set (a swap) to an unconditional write, so that the operations before it can be
+    // removed.
     private IReadOnlyList<RegisterOperation> Relaxed(IReadOnlyList<RegisterOperation> operations)
     {
         IReadOnlyList<RegisterOperation> left = operations;
@@ -121,8 +123,8 @@ internal sealed class CounterExample
         [.. operations.Where(o => !o.Sets).Select(o => new HashSet<RegisterOperation>(ReferenceEqualityComparer.Instance) { o })];
 
     // A block is all operations that set or observed a value, and the values swapped in from it. Removing a block
-    // affects no other operation except a mismatch: without the block's values, the register might hold the expected
-    // value.
+    // affects no other operation except a failed compare-and-set (a mismatch): without the block's values, the register
+    // might hold the expected value.
     private static List<HashSet<RegisterOperation>> Blocks(IReadOnlyList<RegisterOperation> operations)
     {
         var blocks = new List<HashSet<RegisterOperation>>();

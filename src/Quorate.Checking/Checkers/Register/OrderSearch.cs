@@ -16,10 +16,13 @@ internal sealed class OrderSearch
     private readonly int[] _previous;
     private readonly int _head; // The list of events is a ring through this node.
 
-    // For each unanswered operation: an earlier identical one, or -1. They are interchangeable, so the earlier is
-    // placed first.
+    // For each operation of unknown outcome: an earlier identical one, or -1. They are interchangeable, so the earlier
+    // is placed first.
     private readonly int[] _twin;
     private readonly bool[] _isPlaced;
+
+    // A random code for each operation. The XOR of the codes identifies the set of operations that are already
+    // linearized ("placed"), as in Zobrist hashing.
     private readonly UInt128[] _code;
     private readonly HashSet<(UInt128 Placed, int Value)> _met = [];
     private readonly Stack<(int Operation, int Value, bool IsForced)> _path = new();
@@ -84,8 +87,8 @@ internal sealed class OrderSearch
         return new(search.Run(maxStates), search._met.Count, search._stuckAt);
     }
 
-    // An unanswered write whose value no operation observes or expects can be dropped, unless it might explain a
-    // mismatch.
+    // An unanswered write whose value no operation observes or expects can be dropped, unless it might explain a failed
+    // compare-and-set (a mismatch).
     private static IEnumerable<RegisterOperation> WithoutIrrelevant(IReadOnlyList<RegisterOperation> operations)
     {
         if (operations.Any(o => o.Kind == RegisterKind.Mismatch)) { return operations; }

@@ -9,7 +9,10 @@ internal readonly record struct RegisterDecision(VerdictKind Kind, int States = 
 /// <summary>Checks one register for linearizability.</summary>
 internal static class RegisterCheck
 {
-    /// <summary>Uses the zone algorithm if values are unique, and falls back to a search.</summary>
+    /// <summary>
+    /// Uses the O(n log n) algorithm in <see cref="Zones"/> if written values are unique. Falls back to a search if
+    /// they are not, or if failed compare-and-sets do not fit the order that it found.
+    /// </summary>
     /// <param name="operations">All operations that may have taken effect, in any order.</param>
     /// <param name="maxStates">The maximum number of states to search.</param>
     public static RegisterDecision Decide(IReadOnlyList<RegisterOperation> operations, int maxStates)

@@ -1,14 +1,15 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Resolves unanswered operations when all written values are unique. An operation that observed a value proves that
-/// the value was written before that operation returned. A write that was never observed can be dropped.
+/// Resolves the operations of unknown outcome (unanswered ones) when all written values are unique. An operation that
+/// observed a value proves that the value was written before that operation returned. A write that was never observed
+/// can be dropped.
 /// </summary>
 internal static class UnknownOutcomes
 {
     /// <summary>
-    /// Returns the answered operations except mismatches, plus the unanswered ones that were observed, with an inferred
-    /// return time.
+    /// Returns the answered operations except failed compare-and-sets, plus the unanswered ones that were observed,
+    /// with an inferred return time.
     /// </summary>
     public static RegisterOperation[] Resolve(IReadOnlyList<RegisterOperation> operations)
     {
@@ -32,7 +33,8 @@ internal static class UnknownOutcomes
             ? o with { Kind = RegisterKind.Swap, Returned = seen.Value }
             : o with { Returned = seen.Value })];
 
-        // An observed swap in turn observed its expected value, whose write may be unanswered too.
+        // A compare-and-set whose new value was observed has succeeded, so it observed its expected value, whose write
+        // may be unanswered too.
         void See(int value, long before)
         {
             while (unknown.TryGetValue(value, out RegisterOperation? writer) && (!seenBy.TryGetValue(value, out long known) || before < known))

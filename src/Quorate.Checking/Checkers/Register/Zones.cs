@@ -5,9 +5,9 @@ namespace Quorate.Checking.Checkers;
 /// "Testing shared memories" (1997), extended to chains of compare-and-sets.
 /// </summary>
 /// <remarks>
-/// A block is a set of operations that must be contiguous: a blind write, the reads of its value, the swap that
-/// replaced it, the reads of the new value, and so on. Its internal order is fixed. Block A must precede block B if and
-/// only if A's earliest return is before B's latest call.
+/// A block is a set of operations that must be contiguous: an unconditional write, the reads of its value, the
+/// successful compare-and-set (swap) that replaced it, the reads of the new value, and so on. Its internal order is
+/// fixed. Block A must precede block B if and only if A's earliest return is before B's latest call.
 ///
 /// A block's zone is the interval between those two times. It is forward if the return comes first, and backward
 /// otherwise. Any cycle of constraints contains a cycle of two blocks. A linearization therefore exists if and only if
