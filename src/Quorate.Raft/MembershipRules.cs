@@ -34,7 +34,7 @@ public static class MembershipRules
         if (current.IsJoint) { return "the joint membership must be left first"; }
         if (change.Steps.Any(static step => step.Replica.IsNone)) { return "replica 0 does not exist"; }
 
-        (Membership simple, Membership joint) = (Direct(current, change), Enter(current, change));
+        (Membership simple, Membership joint) = (ApplySteps(current, change), EnterJoint(current, change));
         if (simple.Voters.IsEmpty) { return "no voter would remain"; }
 
         // Two majorities that differ by one voter overlap (thesis, 4.1), so such a change needs no joint consensus.
@@ -43,7 +43,7 @@ public static class MembershipRules
         return null;
     }
 
-    private static Membership Direct(Membership current, MembershipChange change)
+    private static Membership ApplySteps(Membership current, MembershipChange change)
     {
         var voters = new SortedSet<ReplicaId>(current.Voters);
         var learners = new SortedSet<ReplicaId>(current.Learners);
@@ -63,9 +63,9 @@ public static class MembershipRules
         return Membership.Empty with { Voters = [.. voters], Learners = [.. learners] };
     }
 
-    private static Membership Enter(Membership current, MembershipChange change)
+    private static Membership EnterJoint(Membership current, MembershipChange change)
     {
-        Membership target = Direct(current, change);
+        Membership target = ApplySteps(current, change);
         var outgoing = new SortedSet<ReplicaId>(current.Voters);
 
         // A demoted voter still votes in the outgoing configuration. It becomes a learner when the group leaves joint

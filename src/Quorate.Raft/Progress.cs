@@ -97,13 +97,13 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// 0 for a member. For a removed replica, 1 plus the number of election timeouts since its removal. The leader
     /// keeps replicating to it for one to two timeouts, so that it learns of the removal.
     /// </summary>
-    public int Leaving { get; set; }
+    public int RemovalAge { get; set; }
 
     /// <summary>The newest batch of ReadIndex requests for which the replica has confirmed the leader.</summary>
     public ulong ReadRound { get; set; }
 
     /// <summary>True if the leader must send one more append, even an empty one, to detect a lost message.</summary>
-    public bool IsNudged { get; set; }
+    public bool NeedsExtraAppend { get; set; }
 
     /// <summary>The number of unacknowledged messages that carry entries.</summary>
     public int InflightMessages => _inflights.Count;
@@ -125,7 +125,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
 
         // The window is full or all entries are sent. An empty append can still carry a new commit index or detect a
         // lost message.
-        return IsNudged || _sentCommit < LogIndex.Min(commit, Next.Previous);
+        return NeedsExtraAppend || _sentCommit < LogIndex.Min(commit, Next.Previous);
     }
 
     /// <summary>
@@ -149,7 +149,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// <summary>Records that the leader sent an append that starts at <see cref="Next"/>.</summary>
     public void Sent(int entries, long bytes, LogIndex commit)
     {
-        IsNudged = false;
+        NeedsExtraAppend = false;
         if (State == ProgressState.Probe)
         {
             _probeSent = true;
@@ -192,7 +192,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
         // The paper assumes that this cannot happen; see Recall.md.
         if (_recallId != 0 && rejected <= Match && State != ProgressState.Snapshot)
         {
-            Probes.ForgotWhatItConfirmed.Hit();
+            Probes.AcknowledgedEntriesLost.Hit();
             Counted = LogIndex.Zero;
             Match = LogIndex.Zero; // The hint is not verified yet, so it must not count as a match.
             Next = LogIndex.Max(Match.Next, LogIndex.Min(rejected, hint.Next));
@@ -240,7 +240,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     {
         IsActive = true;
         _probeSent = false;
-        if (State == ProgressState.Replicate && Counted < last) { IsNudged = true; }
+        if (State == ProgressState.Replicate && Counted < last) { NeedsExtraAppend = true; }
     }
 
     /// <summary>Enters the probe state, which searches for the last matching entry one message at a time.</summary>
@@ -298,7 +298,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
         CheckIndexes();
         State = state;
         _probeSent = false;
-        IsNudged = false;
+        NeedsExtraAppend = false;
         _pendingSnapshot = LogIndex.Zero;
         _inflights.Clear();
         _sentCommit = LogIndex.Min(_sentCommit, Next.Previous);

@@ -67,18 +67,18 @@ internal static class Quorum
     {
         int needed = (voters.Length / 2) + 1;
         int granted = 0;
-        int open = 0;
+        int pending = 0;
         foreach (ReplicaId voter in voters)
         {
             switch (vote(voter))
             {
                 case true: granted++; break;
-                case null: open++; break;
+                case null: pending++; break;
                 default: break;
             }
         }
 
         if (granted >= needed) { return VoteResult.Won; }
-        return granted + open >= needed ? VoteResult.Pending : VoteResult.Lost;
+        return granted + pending >= needed ? VoteResult.Pending : VoteResult.Lost;
     }
 }

@@ -92,7 +92,7 @@ public sealed partial class RaftCore
     /// </summary>
     private bool MayCampaign =>
         _membership.IsVoter(_id) && _log.Durable >= _log.Compacted.Index && !HasUnappliedMembership &&
-        !IsRecalling && IsAtLeast(_log.Last, _floor) && !IsHeldBack && !HoldsForcedAfter(_applied);
+        !IsRecalling && IsAtLeast(_log.Last, _voteFloor) && !IsHeldBack && !HoldsForcedAfter(_applied);
 
     /// <summary>
     /// True if CheckQuorum is enabled, and this replica is the leader or has heard from it within the minimum election
@@ -159,7 +159,7 @@ public sealed partial class RaftCore
     private void HandleVoteRequest(RequestVote request)
     {
         bool free = _vote == request.From || (_vote.IsNone && _leader.IsNone) || (request.IsPreVote && request.Term > _term);
-        bool upToDate = IsUpToDate(request.Last) && IsAtLeast(request.Last, _floor);
+        bool upToDate = IsUpToDate(request.Last) && IsAtLeast(request.Last, _voteFloor);
         bool granted = free && upToDate;
         if (free && !upToDate) { Probes.LogBehind.Hit(); }
         if (request.IsPreVote)
@@ -209,7 +209,7 @@ public sealed partial class RaftCore
 
         if (HasUnappliedMembership)
         {
-            Probes.OutdatedMembers.Hit();
+            Probes.OutdatedMembership.Hit();
             // The candidate asked the voters of an outdated membership. It must apply the change and campaign again.
             BecomeFollower(_term, ReplicaId.None);
             return;
@@ -269,7 +269,7 @@ public sealed partial class RaftCore
             _electionElapsed = 0;
             if (!_transferee.IsNone) { Probes.TransferTimesOut.Hit(); }
             _transferee = ReplicaId.None; // Abort the transfer and accept proposals again.
-            DropLeavingPeers();
+            DropRemovedPeers();
             if (_options.CheckQuorum && !CheckQuorumActive())
             {
                 Probes.NoQuorum.Hit();

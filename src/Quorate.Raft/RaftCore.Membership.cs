@@ -60,7 +60,7 @@ public sealed partial class RaftCore
         Invariant.Holds(_role == Role.Follower && !HasReady, $"{_id} drops entries while it is busy");
         _log.TruncateAfter(_applied);
         _persists.CutAfter(_applied);
-        _commit = _heardCommit = _handedOut = _applied;
+        _commit = _maxSeenCommit = _handedOut = _applied;
         _savedHardState = CurrentHardState;
         return _applied > _log.Compacted.Index ? _log.At(_applied) : null;
     }
@@ -102,8 +102,8 @@ public sealed partial class RaftCore
     {
         position = default;
         byte[] payload = MembershipCodec.Encode(change);
-        ProposeOutcome refusal = RefusalOf(payload.Length);
-        if (refusal != ProposeOutcome.Appended) { return refusal; }
+        ProposeOutcome outcome = CheckProposal(payload.Length);
+        if (outcome != ProposeOutcome.Appended) { return outcome; }
         if (change.Transition == JointTransition.Forced) { return ProposeOutcome.MembershipRefused; }
         if (!MayChangeMembership || MembershipRules.Apply(_membership, change, out _) is not null)
         {
@@ -191,7 +191,7 @@ public sealed partial class RaftCore
     /// </remarks>
     public RequestVoteReply RefuseAsRemoved(RequestVote request)
     {
-        if (!_membership.Contains(_id)) { Probes.TombstoneAsked.Hit(); }
+        if (!_membership.Contains(_id)) { Probes.RemovedVoterAsked.Hit(); }
 
         // A candidate ignores rejections from earlier terms. A pre-vote request carries the candidate's term plus one.
         Term asked = request.IsPreVote && request.Term > Term.Zero ? new(request.Term.Value - 1) : request.Term;
@@ -228,14 +228,14 @@ public sealed partial class RaftCore
         foreach (ReplicaId id in _membership.All.Union(_forced?.Electorate ?? []))
         {
             Progress peer = Peer(id) ?? NewPeer(id, active);
-            peer.Leaving = 0;
+            peer.RemovalAge = 0;
             peers.Add(peer);
         }
 
         foreach (Progress old in _peers)
         {
             if (peers.Contains(old) || old.Id == _id || old.State == ProgressState.Snapshot) { continue; }
-            old.Leaving = Math.Max(1, old.Leaving);
+            old.RemovalAge = Math.Max(1, old.RemovalAge);
             peers.Add(old);
         }
 
@@ -246,14 +246,17 @@ public sealed partial class RaftCore
     /// Stops replicating to removed replicas after one to two election timeouts. A replica that missed its removal
     /// receives the commit position when it asks for votes.
     /// </summary>
-    private void DropLeavingPeers()
+    private void DropRemovedPeers()
     {
         foreach (Progress peer in _peers)
         {
-            if (peer.Leaving > 0) { peer.Leaving++; }
+            if (peer.RemovalAge > 0) { peer.RemovalAge++; }
         }
 
-        if (_peers.Any(static peer => peer.Leaving > 2)) { _peers = _peers.RemoveAll(static peer => peer.Leaving > 2); }
+        if (_peers.Any(static peer => peer.RemovalAge > 2))
+        {
+            _peers = _peers.RemoveAll(static peer => peer.RemovalAge > 2);
+        }
     }
 
     private Progress NewPeer(ReplicaId id, bool active)

@@ -61,7 +61,7 @@ public sealed partial class RaftCore
     private void StartReadRound()
     {
         _reads.StartRound(_commit);
-        _busyTick = _ticks;
+        _lastActiveTick = _ticks;
         ConfirmReads();
         if (_reads.OpenRound != 0) { BroadcastHeartbeat(); }
     }

@@ -31,10 +31,11 @@ public sealed partial class RaftCore
 
     // The vote floor: an upper bound on the entries that this replica may have acknowledged and then lost. The recall
     // raises it to the most up-to-date position in any reply. The replica votes only for a candidate whose log reaches
-    // this position, and campaigns only if its own log does. Invariant: _floor is at least as up to date as _promised.
-    private LogPosition _floor;
+    // this position, and campaigns only if its own log does. Invariant: _voteFloor is at least as up to date as
+    // _promised.
+    private LogPosition _voteFloor;
     private LogPosition _promised; // The part of the vote floor that does not time out. See RaftState.Promised.
-    private AppendEntriesReply? _withheldReply; // The acknowledgement to send when the recall ends.
+    private AppendEntriesReply? _deferredAck; // The acknowledgement to send when the recall ends.
 
     /// <summary>True while the restarted replica waits for the other voters' replies.</summary>
     public bool IsRecalling => _recallId != 0;
@@ -46,7 +47,7 @@ public sealed partial class RaftCore
     /// True once the recall is complete and the durable log reaches the vote floor. The replica then no longer waits
     /// for entries that it may have acknowledged and lost.
     /// </summary>
-    public bool HoldsWhatItPromised => !IsRecalling && IsAtLeast(Durable, _floor);
+    public bool HoldsWhatItPromised => !IsRecalling && IsAtLeast(Durable, _voteFloor);
 
     /// <summary>
     /// An upper bound on the entries that this replica has acknowledged, which it must remember if it is rebuilt
@@ -62,12 +63,12 @@ public sealed partial class RaftCore
     /// <summary>Builds the reply to a <see cref="Recall"/>, without changing any state.</summary>
     public RecallReply AnswerRecall(Recall request)
     {
-        LogPosition last = IsAtLeast(_floor, _log.Last) ? _floor : _log.Last;
+        LogPosition last = IsAtLeast(_voteFloor, _log.Last) ? _voteFloor : _log.Last;
         return new(HeaderTo(request.From), request.RequestId, last, _applied, _membership);
     }
 
     /// <summary>True while the replica waits for recall replies, or for its log to reach the vote floor.</summary>
-    public bool AwaitsPromises => IsRecalling || !IsAtLeast(_log.Last, _floor);
+    public bool AwaitsPromises => IsRecalling || !IsAtLeast(_log.Last, _voteFloor);
 
     /// <summary>
     /// Stops waiting for replies and entries that only lost replicas could supply. Call it only after the operator has
@@ -76,13 +77,13 @@ public sealed partial class RaftCore
     public void WaivePromises()
     {
         if (IsRecalling) { EndRecall(missing: VotersToAsk.Count(id => !_recallReplies.ContainsKey(id))); }
-        _floor = _promised = LogPosition.Zero;
+        _voteFloor = _promised = LogPosition.Zero;
     }
 
     private void BeginRecall(ulong incarnation, LogPosition promised)
     {
         _promised = promised;
-        _floor = promised;
+        _voteFloor = promised;
 
         // A sole voter has no replica to ask, unless an unapplied change may add one. A replica without a membership
         // asks the leader once it hears from one.
@@ -105,7 +106,7 @@ public sealed partial class RaftCore
                 break;
             case RecallReply reply when IsRecalling && reply.RequestId == _recallId:
                 _recallReplies[reply.From] = reply;
-                if (HaveAllAnswered) { EndRecall(missing: 0); }
+                if (HaveAllReplied) { EndRecall(missing: 0); }
                 break;
             case RecallReply reply when reply.RequestId == _sparingId: HandleSparingReply(reply); break;
             default: break;
@@ -117,18 +118,18 @@ public sealed partial class RaftCore
         if (IsRecalling)
         {
             _recallTicks++;
-            if (HaveAllAnswered) { EndRecall(missing: 0); }
+            if (HaveAllReplied) { EndRecall(missing: 0); }
             else if (_recallTicks >= RecallTimeouts * _options.ElectionTicks) { EndRecall(missing: VotersToAsk.Count(id => !_recallReplies.ContainsKey(id))); }
             else if (_recallTicks % Math.Max(1, _options.HeartbeatTicks / 4) == 0) { SendRecalls(); }
         }
-        else if (_floor != _promised)
+        else if (_voteFloor != _promised)
         {
             // The floor expires if no replica that reaches it becomes leader. Only recent contact with a leader resets
             // the timer. Checking _leader would not suffice, because a replica that may not campaign never forgets a
             // leader that has gone silent.
             bool hearsLeader = !_leader.IsNone && _electionElapsed < _options.ElectionTicks;
             _recallTicks = hearsLeader ? 0 : _recallTicks + 1;
-            if (_recallTicks >= FloorTimeouts * _options.ElectionTicks) { _floor = _promised; }
+            if (_recallTicks >= FloorTimeouts * _options.ElectionTicks) { _voteFloor = _promised; }
         }
     }
 
@@ -140,7 +141,7 @@ public sealed partial class RaftCore
         }
     }
 
-    private bool HaveAllAnswered => !NewestMembership.Voters.IsEmpty && VotersToAsk.All(_recallReplies.ContainsKey) && !HasUnappliedMembership;
+    private bool HaveAllReplied => !NewestMembership.Voters.IsEmpty && VotersToAsk.All(_recallReplies.ContainsKey) && !HasUnappliedMembership;
 
     // A replica without a membership asks the current leader, whose reply contains the membership.
     private IEnumerable<ReplicaId> VotersToAsk
@@ -174,24 +175,24 @@ public sealed partial class RaftCore
         Term term = _term;
         foreach (RecallReply reply in _recallReplies.Values)
         {
-            if (IsAtLeast(reply.Last, _floor)) { _floor = reply.Last; }
+            if (IsAtLeast(reply.Last, _voteFloor)) { _voteFloor = reply.Last; }
             if (reply.Term > term) { term = reply.Term; }
         }
 
-        if (missing > 0) { Probes.RecallGaveUp.Hit(); }
-        if (!IsAtLeast(before, _floor) || term > _term) { Probes.RecalledMore.Hit(); }
-        Recalled = new(term, _floor, before, missing);
+        if (missing > 0) { Probes.RecallTimedOut.Hit(); }
+        if (!IsAtLeast(before, _voteFloor) || term > _term) { Probes.RecallFoundNewerState.Hit(); }
+        Recalled = new(term, _voteFloor, before, missing);
         _recallId = 0;
         _recallTicks = 0;
         _recallReplies.Clear();
-        AppendEntriesReply? withheld = _withheldReply;
+        AppendEntriesReply? withheld = _deferredAck;
         if (term > _term) { BecomeFollower(term, ReplicaId.None); }
 
         // The replica may have voted in this term and lost the record. A vote for itself, without a campaign, keeps it
         // from voting a second time.
         if (_vote.IsNone) { _vote = _id; }
         if (withheld is { } answer && answer.Term == _term) { SendAfterPersist(answer); }
-        _withheldReply = null;
+        _deferredAck = null;
     }
 }
 

@@ -10,7 +10,7 @@ namespace Quorate.Raft;
 public sealed partial class RaftCore
 {
     private readonly Func<ReplicaId, ulong> _indexHeld;
-    private LogIndex _heardCommit; // The highest commit index in any append received. It may exceed the log.
+    private LogIndex _maxSeenCommit; // The highest commit index in any append received. It may exceed the log.
 
     // The index up to which this replica has verified, since it started, that its log matches the current leader's. A
     // new term resets it.
@@ -31,8 +31,8 @@ public sealed partial class RaftCore
     public ProposeOutcome Propose(ReadOnlyMemory<byte> payload, out LogPosition position)
     {
         position = default;
-        ProposeOutcome refusal = RefusalOf(payload.Length);
-        if (refusal != ProposeOutcome.Appended) { return refusal; }
+        ProposeOutcome outcome = CheckProposal(payload.Length);
+        if (outcome != ProposeOutcome.Appended) { return outcome; }
         position = AppendOwn(EntryKind.Command, payload);
         return ProposeOutcome.Appended;
     }
@@ -45,7 +45,7 @@ public sealed partial class RaftCore
         if (Peer(peer) is { State: ProgressState.Replicate } progress && peer != _id) { progress.BecomeProbe(pause: true); }
     }
 
-    private ProposeOutcome RefusalOf(int bytes)
+    private ProposeOutcome CheckProposal(int bytes)
     {
         if (_role != Role.Leader) { return ProposeOutcome.NotLeader; }
         if (!_transferee.IsNone || IsForcing) { return ProposeOutcome.Transferring; }
@@ -61,14 +61,14 @@ public sealed partial class RaftCore
         var entry = new LogEntry(_log.LastIndex.Next, _term, kind, payload);
         _log.Append(entry);
         _uncommittedBytes += payload.Length;
-        _busyTick = _ticks;
+        _lastActiveTick = _ticks;
         return entry.Position;
     }
 
     /// <summary>Handles <see cref="AppendEntries"/> on a follower (Raft paper, figure 2).</summary>
     private void HandleAppend(AppendEntries append)
     {
-        _heardCommit = LogIndex.Max(_heardCommit, append.Commit);
+        _maxSeenCommit = LogIndex.Max(_maxSeenCommit, append.Commit);
         if (append.Previous.Index < _commit)
         {
             // By Leader Completeness, the committed entries match the leader's. The leader can continue after them.
@@ -108,7 +108,7 @@ public sealed partial class RaftCore
         {
             // The replica is still checking for lost votes and entries after a restart (Recall.md). The leader may keep
             // sending, but must not count this acknowledgement toward a quorum yet.
-            _withheldReply = answer;
+            _deferredAck = answer;
             SendAfterPersist(new HoldsUncounted(HeaderTo(leader), matched));
             return;
         }
@@ -130,7 +130,7 @@ public sealed partial class RaftCore
     {
         Invariant.Holds(keep >= _commit, $"truncating to {keep}, committed up to {_commit}");
         Probes.Truncated.Hit();
-        if (!_persists.IsEmpty && _log.Saved > keep) { Probes.WriteCutOff.Hit(); }
+        if (!_persists.IsEmpty && _log.Saved > keep) { Probes.PendingWriteTruncated.Hit(); }
         _log.TruncateAfter(keep);
         _persists.CutAfter(keep);
     }
@@ -148,7 +148,7 @@ public sealed partial class RaftCore
             // announces the restart was lost, or an old acknowledgement arrived after it. This follower cannot commit,
             // and the leader may have nothing to send. Repeat the Recall and reject the index, so that the leader
             // probes again.
-            Probes.ConfirmedByLastRun.Hit();
+            Probes.MatchPredatesRestart.Hit();
             Send(new Recall(HeaderTo(heartbeat.From), _incarnation));
             LogPosition hint = _log.LastAtMost(heartbeat.Commit, heartbeat.Term);
             SendAfterPersist(new AppendEntriesReply(HeaderTo(heartbeat.From), false, heartbeat.Commit, hint));
@@ -211,7 +211,7 @@ public sealed partial class RaftCore
             return;
         }
 
-        if (index > _log.Durable) { Probes.FreeLeaderCommit.Hit(); }
+        if (index > _log.Durable) { Probes.CommitBeforeLeaderSync.Hit(); }
         _uncommittedBytes -= _log.BytesBetween(_commit, index);
         Invariant.Holds(
             index == _log.LastIndex ? _uncommittedBytes == 0 : _uncommittedBytes >= 0,

@@ -8,33 +8,33 @@ namespace Quorate.Raft;
 /// </summary>
 public sealed partial class RaftCore
 {
-    private long _busyTick; // The tick at which this leader last appended an entry, started a read round or woke.
+    private long _lastActiveTick; // The tick at which this leader last appended an entry, started a read round or woke.
     private (Term Term, ReplicaId Leader) _unreachable; // The last leader that was reported unreachable.
 
     /// <summary>
     /// Puts the leader to sleep if it has been idle for an election timeout and all reachable followers have its whole
     /// log. The leader tells those followers to sleep too.
     /// </summary>
-    /// <param name="hears">
+    /// <param name="isReachable">
     /// Returns true if the host has recently heard from a replica's node. The leader sleeps only if a quorum is
     /// reachable.
     /// </param>
     /// <returns>True if the host may stop ticking this replica until it wakes.</returns>
-    public bool TryFallAsleep(Func<ReplicaId, bool> hears)
+    public bool TryFallAsleep(Func<ReplicaId, bool> isReachable)
     {
         bool maySleep = IsSleepDue && IsIdle && HasCommittedInTerm && !_membership.IsJoint &&
-            _transferee.IsNone && _reads.OpenRound == 0 && !HasReady && Quorum.Reached(_membership, id => id == _id || hears(id) ? 1UL : 0UL) > 0;
+            _transferee.IsNone && _reads.OpenRound == 0 && !HasReady && Quorum.Reached(_membership, id => id == _id || isReachable(id) ? 1UL : 0UL) > 0;
         if (!maySleep) { return false; }
         foreach (Progress peer in _peers)
         {
-            bool isBehind = peer.Id != _id && hears(peer.Id) && (peer.State != ProgressState.Replicate || peer.Counted != _commit);
-            if (isBehind || peer.Leaving > 0) { return false; }
+            bool isBehind = peer.Id != _id && isReachable(peer.Id) && (peer.State != ProgressState.Replicate || peer.Counted != _commit);
+            if (isBehind || peer.RemovalAge > 0) { return false; }
         }
 
         // An unreachable follower is woken, or wakes the leader, when its node returns.
         foreach (Progress peer in _peers)
         {
-            if (peer.Id != _id && hears(peer.Id)) { Send(new Heartbeat(HeaderTo(peer.Id), _commit, Heartbeat.SleepRound)); }
+            if (peer.Id != _id && isReachable(peer.Id)) { Send(new Heartbeat(HeaderTo(peer.Id), _commit, Heartbeat.SleepRound)); }
         }
 
         return true;
@@ -45,7 +45,7 @@ public sealed partial class RaftCore
     /// heartbeat is due. The replies to the previous heartbeat have usually arrived by then, and a later reply would
     /// wake the leader again.
     /// </summary>
-    public bool IsSleepDue => _role == Role.Leader && _ticks - _busyTick >= _options.ElectionTicks
+    public bool IsSleepDue => _role == Role.Leader && _ticks - _lastActiveTick >= _options.ElectionTicks
         && _heartbeatElapsed == _options.HeartbeatTicks - 1;
 
     /// <summary>
@@ -71,7 +71,7 @@ public sealed partial class RaftCore
         _electionElapsed = 0; // Time spent asleep does not count toward the election timeout.
         if (_role == Role.Leader)
         {
-            _busyTick = _ticks;
+            _lastActiveTick = _ticks;
             _heartbeatElapsed = _options.HeartbeatTicks;
         }
         else if (!hearsLeader) { LeaderUnreachable(); }

@@ -78,7 +78,7 @@ public sealed partial class RaftCore
     /// <summary>A copy of the replica's state, for the host and for monitoring.</summary>
     public RaftStatus Status => new(
         _id, _role, _term, _vote, _leader, _commit, _applied, _log.FirstIndex, _log.LastIndex, _membership, _transferee,
-        [.. _peers.Where(peer => peer.Id != _id && peer.Leaving == 0).Select(static peer => peer.View())]);
+        [.. _peers.Where(peer => peer.Id != _id && peer.RemovalAge == 0).Select(static peer => peer.View())]);
 
     /// <summary>The current role.</summary>
     public Role Role => _role;
@@ -99,7 +99,7 @@ public sealed partial class RaftCore
     public LogIndex Commit => _commit;
 
     /// <summary>The highest commit index that this replica has seen. Its log may not reach that index yet.</summary>
-    public LogIndex HeardCommit => LogIndex.Max(_commit, _heardCommit);
+    public LogIndex HeardCommit => LogIndex.Max(_commit, _maxSeenCommit);
 
     /// <summary>The index of the last entry in the log.</summary>
     public LogIndex LastIndex => _log.LastIndex;
@@ -166,7 +166,7 @@ public sealed partial class RaftCore
             if (withheld.IsPreVote && !_membership.Contains(message.From))
             {
                 // The sender may have been removed without learning of it, and would otherwise ask forever.
-                Probes.StrangerTold.Hit();
+                Probes.NonMemberAnswered.Hit();
                 Send(RefuseAsRemoved(withheld));
             }
 
@@ -314,7 +314,7 @@ public sealed partial class RaftCore
             _term = term;
             _vote = ReplicaId.None;
             _matchedWithLeader = LogIndex.Zero;
-            _withheldReply = null;
+            _deferredAck = null;
         }
 
         _leader = ReplicaId.None;

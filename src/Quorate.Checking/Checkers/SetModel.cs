@@ -48,7 +48,7 @@ internal sealed class SetHistory
     private readonly string _name;
     private readonly Dictionary<string, Element> _elements = [];
     private readonly List<SetRead> _reads = [];
-    private readonly Dictionary<(string Rule, string Says), Finding> _findings = [];
+    private readonly Dictionary<(string Rule, string Message), Finding> _findings = [];
 
     public SetHistory(string key) => _name = key.Length == 0 ? "" : $" of {key}";
 
@@ -91,8 +91,8 @@ internal sealed class SetHistory
         FindInvented();
         FindLost();
         FindForks();
-        if (_findings.Count == 0) { FindBackward(); }
-        return _findings.Select(f => f.Value.ToViolation(f.Key.Rule, f.Key.Says));
+        if (_findings.Count == 0) { CheckRealTime(); }
+        return _findings.Select(f => f.Value.ToViolation(f.Key.Rule, f.Key.Message));
     }
 
     private List<Element> Seen(HistoryOperation read)
@@ -201,7 +201,7 @@ internal sealed class SetHistory
 
     // Checks the inferred order against real time. Reads get the ranks 1, 3, 5 and so on by size, and equal reads share
     // a rank. An add ranks just before the first read that observed it.
-    private void FindBackward()
+    private void CheckRealTime()
     {
         var ranked = new List<(HistoryOperation Operation, int Rank)>();
         int rank = -1;
@@ -270,9 +270,9 @@ internal sealed class SetHistory
         return element;
     }
 
-    private void Find(string rule, string says, Element? element, params HistoryOperation[] operations)
+    private void Find(string rule, string message, Element? element, params HistoryOperation[] operations)
     {
-        if (!_findings.TryGetValue((rule, says), out Finding? finding)) { _findings.Add((rule, says), finding = new Finding(operations)); }
+        if (!_findings.TryGetValue((rule, message), out Finding? finding)) { _findings.Add((rule, message), finding = new Finding(operations)); }
         if (element is not null) { finding.Values.Add(element.Value); }
     }
 
@@ -302,10 +302,10 @@ internal sealed class SetHistory
 
         public SortedSet<string> Values { get; } = new(StringComparer.Ordinal);
 
-        public Violation ToViolation(string rule, string says)
+        public Violation ToViolation(string rule, string message)
         {
             string values = Values.Count == 0 ? "" : $" {Checkers.Values.Count(Values.Count, "value")}: {Checkers.Values.List(Values)}.";
-            return new(rule, says + values, _first);
+            return new(rule, message + values, _first);
         }
     }
 }

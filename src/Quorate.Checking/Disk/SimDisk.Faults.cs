@@ -96,7 +96,7 @@ public sealed record SimCrash(int KeepPercent, int TearPercent, int KeepNamePerc
 public sealed partial class SimDisk
 {
     private bool _down;
-    private bool _isAside;
+    private bool _isInspecting;
 
     /// <summary>The number of I/O events so far, including reads.</summary>
     public long Events { get; private set; }
@@ -371,7 +371,7 @@ public sealed partial class SimDisk
     private bool Begin(SimIoKind kind, string operation, string path, int bytes)
     {
         FailIfDown();
-        if (_isAside) { return false; }
+        if (_isInspecting) { return false; }
         Events++;
         var io = new SimIo(Events, kind, path, bytes);
         if (io.IsChange) { Changes++; }
@@ -402,10 +402,10 @@ public sealed partial class SimDisk
         public InspectionScope(SimDisk disk)
         {
             _disk = disk;
-            disk._isAside = true;
+            disk._isInspecting = true;
         }
 
-        public void Dispose() => _disk._isAside = false;
+        public void Dispose() => _disk._isInspecting = false;
     }
 
     private void RequireSpace(SimFile file, long offset, ReadOnlySpan<byte> bytes)

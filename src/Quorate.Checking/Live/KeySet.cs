@@ -8,14 +8,14 @@ internal sealed class KeySet
 {
     private readonly List<LoadOperation> _operations = [];
     private readonly List<(long Revision, long At)>[] _acknowledged = [.. Enumerable.Range(0, LoadPlan.Keys).Select(static _ => new List<(long, long)>())];
-    private int _judgedChanges;
+    private int _checkedChanges;
     private int _open;
 
     /// <summary>The number of requests and completions so far.</summary>
     public int Changes { get; private set; }
 
     /// <summary>True if a request or completion was added since the last check.</summary>
-    public bool IsChanged => Changes != _judgedChanges;
+    public bool IsChanged => Changes != _checkedChanges;
 
     /// <summary>True if all operations have completed or timed out, and have been checked.</summary>
     public bool IsSettled => _open == 0 && !IsChanged;
@@ -27,7 +27,7 @@ internal sealed class KeySet
     public int Count => _operations.Count;
 
     /// <summary>The result of the last check.</summary>
-    public KeyJudgement Judgement { get; private set; }
+    public KeyCheckResult Result { get; private set; }
 
     /// <summary>The keys that have operations.</summary>
     public IEnumerable<int> Keys => _operations.Select(static operation => operation.Question.Key).Distinct();
@@ -66,14 +66,14 @@ internal sealed class KeySet
     }
 
     /// <summary>Returns a snapshot of the operations, for use outside the lock.</summary>
-    public LoadOperation[] Look() => [.. _operations.Select(static operation => operation.Answer.Outcome == LoadOutcome.Open ? operation.Copy() : operation)];
+    public LoadOperation[] Snapshot() => [.. _operations.Select(static operation => operation.Answer.Outcome == LoadOutcome.Open ? operation.Copy() : operation)];
 
     /// <summary>
     /// Stores the result of checking a snapshot that was taken at this value of <see cref="Changes"/>.
     /// </summary>
-    public void Judged(int changes, KeyJudgement judgement)
+    public void SetResult(int changes, KeyCheckResult result)
     {
-        _judgedChanges = changes;
-        Judgement = judgement;
+        _checkedChanges = changes;
+        Result = result;
     }
 }

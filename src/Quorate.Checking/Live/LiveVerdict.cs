@@ -16,8 +16,8 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
     // About 100 MB. Older operations are discarded once they are checked.
     private const int MaxKept = 1_000_000;
 
-    private readonly Lock _judging = new();
-    private readonly Lock _gate = new();
+    private readonly Lock _checkLock = new();
+    private readonly Lock _stateLock = new();
     private readonly SortedDictionary<int, KeySet> _sets = [];
 
     // Each client's process number in the history. As in Jepsen, it changes after every unknown outcome.
@@ -25,22 +25,22 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
     private readonly LoadFigures _figures = new();
     private int _lastProcess;
     private int _kept;
-    private KeyJudgement _forgotten;
-    private int _old;
-    private long _oldest;
-    private (int Read, int Keys) _again;
+    private KeyCheckResult _discardedResult;
+    private int _staleReads;
+    private long _maxStaleness;
+    private (int Read, int Keys) _finalReads;
     private Violation? _violation;
 
     /// <summary>True if a violation was found. Checking then stops until <see cref="Begin"/>.</summary>
     public bool IsViolated
     {
-        get { lock (_gate) { return _violation is not null; } }
+        get { lock (_stateLock) { return _violation is not null; } }
     }
 
     /// <summary>True if all operations have completed or timed out, and have been checked.</summary>
     public bool IsSettled
     {
-        get { lock (_gate) { return _sets.Values.All(static set => set.IsSettled); } }
+        get { lock (_stateLock) { return _sets.Values.All(static set => set.IsSettled); } }
     }
 
     /// <summary>
@@ -49,13 +49,13 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
     /// </summary>
     public string Sentence
     {
-        get { lock (_gate) { return SentenceOf(Sum(), _violation); } }
+        get { lock (_stateLock) { return SentenceOf(Sum(), _violation); } }
     }
 
     /// <summary>The explanation of the violation, with a text diagram, or null if there is none.</summary>
     public string? Explanation
     {
-        get { lock (_gate) { return _violation?.Text; } }
+        get { lock (_stateLock) { return _violation?.Text; } }
     }
 
     /// <summary>Records a request that a client is about to send.</summary>
@@ -65,7 +65,7 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
     /// <returns>The operation to pass to <see cref="Ended"/>.</returns>
     public LoadOperation Asked(in LoadQuestion question, string node, long now)
     {
-        lock (_gate)
+        lock (_stateLock)
         {
             int number = question.Key / LoadPlan.Keys;
             if (!_sets.TryGetValue(number, out KeySet? set))
@@ -79,7 +79,7 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
             var operation = new LoadOperation(set, question, node, _processes[question.Client], now);
             set.Add(operation);
             _figures.Asked(question.Kind, now);
-            if (++_kept > MaxKept) { Forget(); }
+            if (++_kept > MaxKept) { DiscardOldSets(); }
             return operation;
         }
     }
@@ -92,21 +92,21 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
     /// <param name="now">The time after the whole response has arrived.</param>
     public void Ended(LoadOperation operation, in LoadAnswer answer, long now)
     {
-        lock (_gate)
+        lock (_stateLock)
         {
-            long late = operation.Set.End(operation, answer, now);
-            _figures.Ended(operation, late > 0);
-            if (late > 0) { _old++; }
-            _oldest = Math.Max(_oldest, late);
+            long staleness = operation.Set.End(operation, answer, now);
+            _figures.Ended(operation, staleness > 0);
+            if (staleness > 0) { _staleReads++; }
+            _maxStaleness = Math.Max(_maxStaleness, staleness);
             if (answer.Outcome == LoadOutcome.Unknown) { _processes[operation.Question.Client] = ++_lastProcess; }
-            if (operation.Question.IsLast && answer.Outcome == LoadOutcome.Ok) { _again.Read++; }
+            if (operation.Question.IsLast && answer.Outcome == LoadOutcome.Ok) { _finalReads.Read++; }
         }
     }
 
     /// <summary>Records that the load has paused.</summary>
     public void Stopped(long now)
     {
-        lock (_gate) { _figures.Stopped(now); }
+        lock (_stateLock) { _figures.Stopped(now); }
     }
 
     /// <summary>
@@ -116,10 +116,10 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
     /// <param name="firstKey">Keys below this number are left out, because the load has deleted them.</param>
     public ImmutableArray<int> KeysToReadAgain(int firstKey = 0)
     {
-        lock (_gate)
+        lock (_stateLock)
         {
             ImmutableArray<int> keys = [.. _sets.Values.SelectMany(static set => set.Keys).Where(k => k >= firstKey)];
-            _again = (0, keys.Length);
+            _finalReads = (0, keys.Length);
             return keys;
         }
     }
@@ -127,21 +127,24 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
     /// <summary>Checks all key sets that have changed since the last call.</summary>
     public void Judge()
     {
-        lock (_judging)
+        lock (_checkLock)
         {
-            List<(KeySet Set, int Changes, LoadOperation[] Operations)> looks = [];
-            lock (_gate)
+            List<(KeySet Set, int Changes, LoadOperation[] Operations)> snapshots = [];
+            lock (_stateLock)
             {
                 if (_violation is not null) { return; }
-                foreach (KeySet set in _sets.Values.Where(static set => set.IsChanged)) { looks.Add((set, set.Changes, set.Look())); }
+                foreach (KeySet set in _sets.Values.Where(static set => set.IsChanged)) { snapshots.Add((set, set.Changes, set.Snapshot())); }
             }
 
             List<LoadOperation[]> failing = [];
-            KeyJudgement[] judgements = [.. looks.Select(look => KeyJudgement.Of(look.Operations, withEventualReads: false, failing))];
-            Violation? violation = failing.Count == 0 ? null : KeyJudgement.Explain(failing, faults());
-            lock (_gate)
+            KeyCheckResult[] results = [.. snapshots.Select(snapshot => KeyCheckResult.Of(snapshot.Operations, withEventualReads: false, failing))];
+            Violation? violation = failing.Count == 0 ? null : KeyCheckResult.Explain(failing, faults());
+            lock (_stateLock)
             {
-                for (int i = 0; i < looks.Count; i++) { looks[i].Set.Judged(looks[i].Changes, judgements[i]); }
+                for (int i = 0; i < snapshots.Count; i++)
+                {
+                    snapshots[i].Set.SetResult(snapshots[i].Changes, results[i]);
+                }
                 _violation = violation;
             }
         }
@@ -151,28 +154,33 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
     /// <returns>The resulting <c>verdict</c> field for the dashboard.</returns>
     public JsonObject JudgeEventualReads()
     {
-        List<LoadOperation[]> looks;
-        KeyJudgement sum;
-        lock (_gate)
+        List<LoadOperation[]> snapshots;
+        KeyCheckResult sum;
+        lock (_stateLock)
         {
-            looks = [.. _sets.Values.Where(static set => set.HasEventualReads).Select(static set => set.Look())];
-            sum = _sets.Values.Where(static set => !set.HasEventualReads).Aggregate(_forgotten, static (sum, set) => sum + set.Judgement);
+            snapshots =
+                [.. _sets.Values.Where(static set => set.HasEventualReads).Select(static set => set.Snapshot())];
+            sum = _sets.Values.Where(static set => !set.HasEventualReads).Aggregate(_discardedResult, static (sum, set) => sum + set.Result);
         }
 
         List<LoadOperation[]> failing = [];
-        foreach (LoadOperation[] look in looks) { sum += KeyJudgement.Of(look, withEventualReads: true, failing); }
-        return ToJson(sum, failing.Count == 0 ? null : KeyJudgement.Explain(failing, faults()));
+        foreach (LoadOperation[] snapshot in snapshots)
+        {
+            sum += KeyCheckResult.Of(snapshot, withEventualReads: true, failing);
+        }
+        return ToJson(sum, failing.Count == 0 ? null : KeyCheckResult.Explain(failing, faults()));
     }
 
     /// <summary>Discards all state. Later requests must use new keys (<see cref="LoadPlan.ChangeKeys"/>).</summary>
     public void Begin()
     {
-        lock (_judging)
+        lock (_checkLock)
         {
-            lock (_gate)
+            lock (_stateLock)
             {
                 _sets.Clear();
-                (_kept, _forgotten, _old, _oldest, _again, _violation) = (0, default, 0, 0, default, null);
+                (_kept, _discardedResult, _staleReads, _maxStaleness, _finalReads, _violation) =
+                    (0, default, 0, 0, default, null);
             }
         }
     }
@@ -183,14 +191,14 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
     /// </summary>
     public void AddTo(JsonObject scene, LoadSettings load, long now)
     {
-        lock (_gate)
+        lock (_stateLock)
         {
             scene["load"] = _figures.ToJson(load, now);
-            KeyJudgement sum = Sum();
+            KeyCheckResult sum = Sum();
             if (sum == default && _violation is null) { return; }
             JsonObject verdict = ToJson(sum, _violation);
-            (verdict["old"], verdict["oldest"]) = (_old, _oldest / 1000);
-            if (_again.Keys > 0) { verdict["again"] = new JsonArray(_again.Read, _again.Keys); }
+            (verdict["old"], verdict["oldest"]) = (_staleReads, _maxStaleness / 1000);
+            if (_finalReads.Keys > 0) { verdict["again"] = new JsonArray(_finalReads.Read, _finalReads.Keys); }
             scene["verdict"] = verdict;
         }
     }
@@ -202,7 +210,7 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
     public void WriteHistory(Stream stream, JsonObject about, bool withEventualReads)
     {
         List<LoadOperation> operations;
-        lock (_gate) { operations = [.. _sets.Values.SelectMany(static set => set.Look())]; }
+        lock (_stateLock) { operations = [.. _sets.Values.SelectMany(static set => set.Snapshot())]; }
         if (!withEventualReads) { operations.RemoveAll(static operation => operation.Question.Kind == LoadKind.Eventual); }
 
         // Final reads come much later than their key set, and each process's events must be in time order.
@@ -212,7 +220,7 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
         foreach (HistoryEvent line in operations.SelectMany(static operation => operation.ToHistory())) { writer.Write(line); }
     }
 
-    private JsonObject ToJson(KeyJudgement sum, Violation? violation)
+    private JsonObject ToJson(KeyCheckResult sum, Violation? violation)
     {
         var json = new JsonObject
         {
@@ -225,20 +233,20 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
         return json;
     }
 
-    private static string SentenceOf(KeyJudgement sum, Violation? violation) =>
+    private static string SentenceOf(KeyCheckResult sum, Violation? violation) =>
         violation is not null ? $"VIOLATED: {violation.Rule}"
         : sum.IsUndecided ? "undecided"
         : string.Create(CultureInfo.InvariantCulture, $"linearizable so far: {sum.Answered:N0} operation{(sum.Answered == 1 ? "" : "s")}");
 
-    private KeyJudgement Sum() => _sets.Values.Aggregate(_forgotten, static (sum, set) => sum + set.Judgement);
+    private KeyCheckResult Sum() => _sets.Values.Aggregate(_discardedResult, static (sum, set) => sum + set.Result);
 
     // Discards the oldest key sets once they are settled. The newest two may still receive requests.
-    private void Forget()
+    private void DiscardOldSets()
     {
         while (_kept > MaxKept && _sets.Count > 2 && _sets.First() is { Value.IsSettled: true } oldest)
         {
             _kept -= oldest.Value.Count;
-            _forgotten += oldest.Value.Judgement;
+            _discardedResult += oldest.Value.Result;
             _sets.Remove(oldest.Key);
         }
     }

@@ -20,7 +20,7 @@ internal sealed class LoadFigures
     private readonly SortedDictionary<int, (long From, long To)> _gaps = [];
     private int _lastGap;
     private int _openWrites;
-    private bool _wantsWrite; // True if a write is among the waiting requests. A read then does not end the gap.
+    private bool _gapHasWrite; // True if a write is among the waiting requests. A read then does not end the gap.
     private long _waitingSince = -1; // When requests began to wait for the leader without success, or -1.
 
     /// <summary>Records a request.</summary>
@@ -31,13 +31,13 @@ internal sealed class LoadFigures
         if (_waitingSince < 0) { _waitingSince = now; }
         if (kind != LoadKind.Write) { return; }
         _openWrites++;
-        _wantsWrite = true;
+        _gapHasWrite = true;
     }
 
     /// <summary>Records a completion.</summary>
     /// <param name="operation">The completed operation.</param>
-    /// <param name="isOld">True for an eventually consistent read that returned a stale value.</param>
-    public void Ended(LoadOperation operation, bool isOld)
+    /// <param name="isStale">True for an eventually consistent read that returned a stale value.</param>
+    public void Ended(LoadOperation operation, bool isStale)
     {
         long now = operation.Returned;
         LoadKind kind = operation.Question.Kind;
@@ -47,8 +47,8 @@ internal sealed class LoadFigures
         if (!_spans.TryGetValue(now / SpanMicros, out SortedDictionary<string, int[]>? span)) { _spans.Add(now / SpanMicros, span = new(StringComparer.Ordinal)); }
         if (!span.TryGetValue(operation.Node, out int[]? outcomes)) { span.Add(operation.Node, outcomes = new int[4]); }
         outcomes[outcome switch { LoadOutcome.Ok => 0, LoadOutcome.Refused => 1, _ => 2 }]++;
-        if (isOld) { outcomes[3]++; }
-        if (kind == LoadKind.Linearizable && outcome == LoadOutcome.Ok && !_wantsWrite) { EndGap(now, -1); }
+        if (isStale) { outcomes[3]++; }
+        if (kind == LoadKind.Linearizable && outcome == LoadOutcome.Ok && !_gapHasWrite) { EndGap(now, -1); }
         if (kind != LoadKind.Write) { return; }
         _openWrites--;
         if (outcome == LoadOutcome.Ok) { EndGap(now, _openWrites > 0 ? now : -1); }
@@ -84,7 +84,7 @@ internal sealed class LoadFigures
         }
 
         _waitingSince = waitingSince;
-        _wantsWrite = waitingSince >= 0;
+        _gapHasWrite = waitingSince >= 0;
     }
 
     private static string NameOf(LoadKind kind) => kind switch { LoadKind.Write => "write", LoadKind.Linearizable => "linearizable", _ => "eventual" };

@@ -45,13 +45,13 @@ public sealed class LoadPlan(Prng random)
     /// </summary>
     public const long PatienceMicros = 1_000_000;
 
-    private readonly Queue<int> _last = new();
+    private readonly Queue<int> _finalReads = new();
     private int _set = -1;
     private long _until;
     private int _value;
 
     /// <summary>True while final reads are queued. They are sent even if the load is off.</summary>
-    public bool HasLastReads => _last.Count > 0;
+    public bool HasLastReads => _finalReads.Count > 0;
 
     /// <summary>The name of a key in histories.</summary>
     public static string NameOf(int key) => string.Create(CultureInfo.InvariantCulture, $"{key / Keys}.{key % Keys}");
@@ -62,7 +62,7 @@ public sealed class LoadPlan(Prng random)
     /// <param name="now">Microseconds since the run began.</param>
     public LoadQuestion Next(int client, LoadSettings settings, long now)
     {
-        if (_last.TryDequeue(out int old)) { return new(client, old, LoadKind.Linearizable, IsLast: true); }
+        if (_finalReads.TryDequeue(out int old)) { return new(client, old, LoadKind.Linearizable, IsLast: true); }
         if (now >= _until)
         {
             _set++;
@@ -87,13 +87,13 @@ public sealed class LoadPlan(Prng random)
     /// <summary>Queues a final read of each key, ahead of all other requests.</summary>
     public void ReadAgain(IEnumerable<int> keys)
     {
-        foreach (int key in keys) { _last.Enqueue(key); }
+        foreach (int key in keys) { _finalReads.Enqueue(key); }
     }
 
     /// <summary>Switches to new keys and drops the queued final reads, for a reset <see cref="LiveVerdict"/>.</summary>
     public void ChangeKeys()
     {
         _until = 0;
-        _last.Clear();
+        _finalReads.Clear();
     }
 }

@@ -17,17 +17,17 @@ internal static class ViolationPicture
         HistoryOperation[] operations = [.. violation.Operations.OrderBy(static operation => operation.Invoked)];
         long first = operations[0].Invoked;
         long last = operations.Max(static operation => operation.IsUnknown ? operation.Invoked : operation.Returned);
-        (HistoryOperation odd, string[] order) = Contradiction(operations);
+        (HistoryOperation offending, string[] order) = Contradiction(operations);
         return new JsonObject
         {
-            ["sentence"] = InClients(violation.Sentence),
+            ["sentence"] = UseClientWording(violation.Sentence),
             ["operations"] = new JsonArray([.. operations.Select(operation => Bar(
-                new JsonObject { ["client"] = $"client {operation.Process}", ["text"] = RegisterExplanation.LabelOf(operation), ["isOdd"] = operation == odd },
+                new JsonObject { ["client"] = $"client {operation.Process}", ["text"] = RegisterExplanation.LabelOf(operation), ["isOdd"] = operation == offending },
                 operation.Invoked,
                 operation.Returned))]),
             ["faults"] = new JsonArray([.. faults.Where(fault => fault.From <= last && fault.To >= first)
                 .Select(static fault => Bar(new JsonObject { ["text"] = fault.Text }, fault.From, fault.To))]),
-            ["order"] = new JsonArray([.. order.Select(static sentence => (JsonNode)InClients(sentence))]),
+            ["order"] = new JsonArray([.. order.Select(static sentence => (JsonNode)UseClientWording(sentence))]),
         };
     }
 
@@ -38,21 +38,22 @@ internal static class ViolationPicture
         return bar;
     }
 
-    private static string InClients(string text) => text.Replace("process ", "client ", StringComparison.Ordinal);
+    private static string UseClientWording(string text) =>
+        text.Replace("process ", "client ", StringComparison.Ordinal);
 
     /// <summary>
     /// Finds two values that must each precede the other. If values are unique, any cycle of ordering constraints
     /// between values contains such a pair (see <see cref="Zones"/>).
     /// </summary>
     /// <returns>The operation that reveals the contradiction, and the sentences that explain it.</returns>
-    private static (HistoryOperation Odd, string[] Order) Contradiction(HistoryOperation[] operations)
+    private static (HistoryOperation Offending, string[] Order) Contradiction(HistoryOperation[] operations)
     {
         ILookup<string, HistoryOperation> byValue = operations.ToLookup(ValueOf);
         foreach (IGrouping<string, HistoryOperation> one in byValue)
         {
             foreach (IGrouping<string, HistoryOperation> other in byValue.Where(other => other.Key != one.Key))
             {
-                if (EndAndBegin(other, one) is not { } back) { continue; }
+                if (FindPrecedingPair(other, one) is not { } back) { continue; }
                 if (one.Key == Values.None)
                 {
                     return (back.Later,
@@ -63,7 +64,7 @@ internal static class ViolationPicture
                     ]);
                 }
 
-                if (EndAndBegin(one, other) is { } forth && forth.Later.Invoked <= back.Later.Invoked)
+                if (FindPrecedingPair(one, other) is { } forth && forth.Later.Invoked <= back.Later.Invoked)
                 {
                     return (back.Later,
                     [
@@ -79,15 +80,16 @@ internal static class ViolationPicture
     }
 
     // Returns an operation on the first value that ended before an operation on the second began, or null.
-    private static (HistoryOperation Earlier, HistoryOperation Later)? EndAndBegin(IGrouping<string, HistoryOperation> one, IGrouping<string, HistoryOperation> other)
+    private static (HistoryOperation Earlier, HistoryOperation Later)? FindPrecedingPair(
+        IGrouping<string, HistoryOperation> one, IGrouping<string, HistoryOperation> other)
     {
         HistoryOperation earlier = one.MinBy(static operation => operation.Returned)!;
         HistoryOperation later = other.MaxBy(static operation => operation.Invoked)!;
         return earlier.Returned < later.Invoked ? (earlier, later) : null;
     }
 
-    private static string Sentence((HistoryOperation Earlier, HistoryOperation Later) two, string conclusion) =>
-        $"{Name(two.Earlier)} had ended before {Name(two.Later)} began: {conclusion}.";
+    private static string Sentence((HistoryOperation Earlier, HistoryOperation Later) pair, string conclusion) =>
+        $"{Name(pair.Earlier)} had ended before {Name(pair.Later)} began: {conclusion}.";
 
     private static string Name(HistoryOperation operation) => $"'{RegisterExplanation.LabelOf(operation)}' of process {operation.Process}";
 

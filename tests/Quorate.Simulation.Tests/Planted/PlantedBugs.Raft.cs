@@ -42,11 +42,11 @@ internal static partial class PlantedBugs
             Test = new(EngineTests, "Quorate.Engine.Tests.Raft.RecallTests.A_vote_that_the_disk_forgot_is_not_given_again", RareInRuns),
         },
         new("elects-who-lacks-what-was-forgotten", 7, "RaftCore.HandleVoteRequest",
-            "IsUpToDate(request.Last) && IsAtLeast(request.Last, _floor)", "IsUpToDate(request.Last)")
+            "IsUpToDate(request.Last) && IsAtLeast(request.Last, _voteFloor)", "IsUpToDate(request.Last)")
         {
             Test = new(EngineTests, "Quorate.Engine.Tests.Raft.RecallTests.Nobody_is_elected_without_what_the_disk_forgot", RareInRuns),
         },
-        new("replica-without-its-log-votes-for-anybody", 7, "RaftCore.BeginRecall", "_floor = promised;", "")
+        new("replica-without-its-log-votes-for-anybody", 7, "RaftCore.BeginRecall", "_voteFloor = promised;", "")
         {
             Test = new(EngineTests, "Quorate.Engine.Tests.Raft.RecallTests.Promises_outlive_the_log", RareInRuns),
         },

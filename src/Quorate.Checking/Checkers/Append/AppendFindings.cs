@@ -8,7 +8,7 @@ internal sealed class AppendFindings
 {
     private readonly History _history;
     private readonly CheckOptions _options;
-    private readonly List<(string Rule, string Says, Transaction[] By)> _first = [];
+    private readonly List<(string Rule, string Message, Transaction[] Transactions)> _first = [];
     private readonly Dictionary<string, int> _counts = [];
 
     public AppendFindings(History history, CheckOptions options)
@@ -18,10 +18,10 @@ internal sealed class AppendFindings
     }
 
     /// <summary>Records a violation.</summary>
-    public void Add(string rule, string says, params IReadOnlyList<Transaction> by)
+    public void Add(string rule, string message, params IReadOnlyList<Transaction> transactions)
     {
         int count = _counts[rule] = _counts.GetValueOrDefault(rule) + 1;
-        if (count == 1) { _first.Add((rule, says, [.. by])); }
+        if (count == 1) { _first.Add((rule, message, [.. transactions])); }
     }
 
     /// <summary>True if the rule has been violated.</summary>
@@ -33,7 +33,9 @@ internal sealed class AppendFindings
         int more = _counts[f.Rule] - 1;
         string others = more > 0 ? $" ({Values.Count(more, "more case")} of this rule)" : "";
         string diagram = TimeDiagram.Draw(
-            [.. f.By.Distinct().Select(t => DiagramBar.Of(t.Source, t.Label))], _history.Faults, _options.Width);
-        return new Violation(f.Rule, $"{f.Rule}. {f.Says}{others}\n\n{diagram}", [.. f.By.Select(t => t.Source)]);
+            [.. f.Transactions.Distinct().Select(t => DiagramBar.Of(t.Source, t.Label))],
+            _history.Faults, _options.Width);
+        return new Violation(
+            f.Rule, $"{f.Rule}. {f.Message}{others}\n\n{diagram}", [.. f.Transactions.Select(t => t.Source)]);
     })];
 }

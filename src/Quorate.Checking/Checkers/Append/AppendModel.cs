@@ -9,7 +9,7 @@ internal sealed class AppendModel : IModel
 {
     // The classes of dependency cycles, named as in Adya's thesis (1999), from the most severe to the least. If
     // IsAdjacentForbidden is true, only cycles without two adjacent anti-dependencies count.
-    private static readonly (string Name, Dependency Kinds, bool IsAdjacentForbidden, string Means)[] Stages =
+    private static readonly (string Name, Dependency Kinds, bool IsAdjacentForbidden, string Meaning)[] Stages =
     [
         ("G0", Dependency.Write, false, "the transactions' appends are interleaved"),
         ("G1c", Dependency.Write | Dependency.Read, false, "information flows in a circle"),
@@ -56,21 +56,21 @@ internal sealed class AppendModel : IModel
         Dependency all = Dependency.Write | Dependency.Read | Dependency.Anti | (isStrict ? Dependency.RealTime : Dependency.None);
         if (!new CycleSearch(graph, all, level == ConsistencyLevel.SnapshotIsolation).Cycles().Any()) { return; }
         var reported = new HashSet<int>();
-        foreach (bool inTime in isStrict ? new[] { false, true } : [false])
+        foreach (bool withRealTime in isStrict ? new[] { false, true } : [false])
         {
-            foreach ((string name, Dependency kinds, bool isAdjacentForbidden, string means) in Stages)
+            foreach ((string name, Dependency kinds, bool isAdjacentForbidden, string meaning) in Stages)
             {
                 if (name == "G2" && level == ConsistencyLevel.SnapshotIsolation) { continue; }
-                Dependency used = kinds | (inTime ? Dependency.RealTime : Dependency.None);
+                Dependency used = kinds | (withRealTime ? Dependency.RealTime : Dependency.None);
                 foreach (DependencyEdge[] cycle in new CycleSearch(graph, used, isAdjacentForbidden).Cycles())
                 {
                     int[] members = [.. cycle.Select(e => e.From).Where(graph.IsTransaction)];
                     if (members.Any(reported.Contains)) { continue; }
                     reported.UnionWith(members);
                     bool isNonAdjacent = name == "G-single" && cycle.Count(e => e.Kind == Dependency.Anti) > 1;
-                    string rule = (isNonAdjacent ? "G-nonadjacent" : name) + (inTime ? "-realtime" : "");
-                    string after = inTime ? ", given which had ended before which began" : "";
-                    findings.Add(rule, $"A cycle: {means}{after}.\n{CycleText.Of(graph, cycle)}", [.. members.Select(m => graph.Transactions[m])]);
+                    string rule = (isNonAdjacent ? "G-nonadjacent" : name) + (withRealTime ? "-realtime" : "");
+                    string after = withRealTime ? ", given which had ended before which began" : "";
+                    findings.Add(rule, $"A cycle: {meaning}{after}.\n{CycleText.Of(graph, cycle)}", [.. members.Select(m => graph.Transactions[m])]);
                 }
             }
         }

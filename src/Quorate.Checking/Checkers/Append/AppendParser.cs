@@ -26,13 +26,13 @@ internal sealed class AppendParser
         Transactions.Add(transaction);
         bool isAnswered = operation.Outcome == HistoryOutcome.Ok;
         HistoryEvent line = isAnswered ? operation.Completion! : operation.Invoke;
-        var state = new Dictionary<AppendList, Known>();
+        var state = new Dictionary<AppendList, ListView>();
         foreach ((bool isAppend, string key, JsonElement value) in StepsOf(line))
         {
             if (!_lists.TryGetValue(key, out AppendList? list)) { _lists.Add(key, list = new AppendList(key)); }
-            if (!state.TryGetValue(list, out Known? known)) { state.Add(list, known = new Known()); }
-            if (isAppend) { TakeAppend(transaction, list, known, value, line); }
-            else if (isAnswered) { TakeRead(transaction, list, known, value, line); }
+            if (!state.TryGetValue(list, out ListView? view)) { state.Add(list, view = new ListView()); }
+            if (isAppend) { AddAppend(transaction, list, view, value, line); }
+            else if (isAnswered) { AddRead(transaction, list, view, value, line); }
         }
     }
 
@@ -42,12 +42,12 @@ internal sealed class AppendParser
         bool isAnswered = operation.Outcome == HistoryOutcome.Ok;
         IEnumerable<string> steps = StepsOf(isAnswered ? operation.Completion! : operation.Invoke).Select(step => step.IsAppend
             ? $"append {step.Key} {Values.TextOf(step.Value)}"
-            : isAnswered ? $"r {step.Key} {Shown(step.Value)}" : $"r {step.Key}");
+            : isAnswered ? $"r {step.Key} {FormatList(step.Value)}" : $"r {step.Key}");
         string end = operation.Outcome switch { HistoryOutcome.Ok => "", HistoryOutcome.Failed => ": aborted", _ => ": no answer" };
         return string.Join(", ", steps) + end;
     }
 
-    private static string Shown(JsonElement list)
+    private static string FormatList(JsonElement list)
     {
         if (list.ValueKind != JsonValueKind.Array) { return "[]"; }
         string[] values = [.. list.EnumerateArray().Select(v => Values.TextOf(v) ?? Values.None)];
@@ -56,29 +56,29 @@ internal sealed class AppendParser
 
     private static IEnumerable<(bool IsAppend, string Key, JsonElement Value)> StepsOf(HistoryEvent line)
     {
-        if (line.Value.ValueKind != JsonValueKind.Array) { throw Bad(line); }
+        if (line.Value.ValueKind != JsonValueKind.Array) { throw InvalidSteps(line); }
         foreach (JsonElement step in line.Value.EnumerateArray())
         {
-            if (step.ValueKind != JsonValueKind.Array || step.GetArrayLength() != 3 || step[0].ValueKind != JsonValueKind.String) { throw Bad(line); }
+            if (step.ValueKind != JsonValueKind.Array || step.GetArrayLength() != 3 || step[0].ValueKind != JsonValueKind.String) { throw InvalidSteps(line); }
             string key = step[1].ValueKind switch
             {
                 JsonValueKind.String => step[1].GetString()!,
                 JsonValueKind.Number => step[1].GetRawText(),
-                _ => throw Bad(line),
+                _ => throw InvalidSteps(line),
             };
             yield return step[0].GetString() switch
             {
                 "append" => (true, key, step[2]),
                 "r" => (false, key, step[2]),
-                _ => throw Bad(line),
+                _ => throw InvalidSteps(line),
             };
         }
     }
 
-    private static HistoryException Bad(HistoryEvent line) => new(
+    private static HistoryException InvalidSteps(HistoryEvent line) => new(
         line.Line, "the \"value\" of txn must be a list of steps, each [\"append\", key, value] or [\"r\", key, null], in the answer [\"r\", key, [values]].");
 
-    private static void TakeAppend(Transaction transaction, AppendList list, Known known, JsonElement value, HistoryEvent line)
+    private static void AddAppend(Transaction transaction, AppendList list, ListView view, JsonElement value, HistoryEvent line)
     {
         string text = Values.TextOf(value) ?? throw new HistoryException(line.Line, "null cannot be appended.");
         var append = new ListAppend(transaction, list, text);
@@ -86,29 +86,30 @@ internal sealed class AppendParser
         {
             throw new HistoryException(
                 line.Line,
-                $"{text} is appended to {list.Name} a second time{Values.At(list.Appends[text].By.Source.Invoke)}; give every append to a list a value of its own.");
+                $"{text} is appended to {list.Name} a second time{Values.At(list.Appends[text].Txn.Source.Invoke)}; give every append to a list a value of its own.");
         }
 
-        if (known.LastAppend is { } earlier) { earlier.IsFinal = false; }
-        known.LastAppend = append;
-        known.Own.Add(text);
+        if (view.LastAppend is { } earlier) { earlier.IsFinal = false; }
+        view.LastAppend = append;
+        view.Own.Add(text);
         transaction.Appends.Add(append);
     }
 
-    private void TakeRead(Transaction transaction, AppendList list, Known known, JsonElement value, HistoryEvent line)
+    private void AddRead(Transaction transaction, AppendList list, ListView view, JsonElement value, HistoryEvent line)
     {
         string[] seen = value.ValueKind switch
         {
             JsonValueKind.Null => [], // A list without any append yet.
-            JsonValueKind.Array => [.. value.EnumerateArray().Select(v => Values.TextOf(v) ?? throw Bad(line))],
-            _ => throw Bad(line),
+            JsonValueKind.Array =>
+                [.. value.EnumerateArray().Select(v => Values.TextOf(v) ?? throw InvalidSteps(line))],
+            _ => throw InvalidSteps(line),
         };
-        int others = seen.Length - known.Own.Count;
-        bool endsInOwn = others >= 0 && seen.AsSpan(others).SequenceEqual(known.Own.ToArray());
-        bool repeats = endsInOwn && (known.Others is null || seen.AsSpan(0, others).SequenceEqual(known.Others));
+        int others = seen.Length - view.Own.Count;
+        bool endsInOwn = others >= 0 && seen.AsSpan(others).SequenceEqual(view.Own.ToArray());
+        bool repeats = endsInOwn && (view.Others is null || seen.AsSpan(0, others).SequenceEqual(view.Others));
         if (!repeats)
         {
-            string expected = known.Others is null ? $"ends in what it had appended itself, {string.Join(' ', known.Own)}" : $"is {string.Join(' ', [.. known.Others, .. known.Own])}";
+            string expected = view.Others is null ? $"ends in what it had appended itself, {string.Join(' ', view.Own)}" : $"is {string.Join(' ', [.. view.Others, .. view.Own])}";
             _findings.Add(
                 "internal inconsistency",
                 $"A transaction reads {list.Name} and does not find its own past: after what it did before, the list {expected}.",
@@ -116,8 +117,8 @@ internal sealed class AppendParser
             return;
         }
 
-        known.Others ??= seen[..others];
-        var read = new ListRead(transaction, list, known.Others);
+        view.Others ??= seen[..others];
+        var read = new ListRead(transaction, list, view.Others);
         if (transaction.Reads.Any(r => r.List == list)) { return; } // A repeated read adds no information.
         transaction.Reads.Add(read);
         list.Reads.Add(read);
@@ -127,7 +128,7 @@ internal sealed class AppendParser
     /// What one transaction has seen of one list: the values of other transactions, from its first read, and its own
     /// appends.
     /// </summary>
-    private sealed class Known
+    private sealed class ListView
     {
         public string[]? Others { get; set; }
 

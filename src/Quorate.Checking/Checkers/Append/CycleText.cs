@@ -20,13 +20,13 @@ internal static class CycleText
 
             // A dependency may be a path through auxiliary nodes (see DependencyGraph). Its first edge then has the
             // dependency's type, and its last edge has the append.
-            text.AppendLine(CultureInfo.InvariantCulture, $"  {Name(graph, first.From)} comes before {Name(graph, edge.To)}: {Why(first.Kind, edge.Append)}");
+            text.AppendLine(CultureInfo.InvariantCulture, $"  {Name(graph, first.From)} comes before {Name(graph, edge.To)}: {Reason(first.Kind, edge.Append)}");
         }
 
         return text.ToString().TrimEnd();
     }
 
-    private static string Why(Dependency kind, ListAppend? append) => kind switch
+    private static string Reason(Dependency kind, ListAppend? append) => kind switch
     {
         Dependency.Write => $"the second appended {append!.Value} to {append.List.Name} after it",
         Dependency.Read => $"it appended {append!.Value} to {append.List.Name}, which the second read",

@@ -68,43 +68,47 @@ internal sealed class DependencyGraph
 
     private void Add(AppendList list)
     {
-        for (int i = 1; i < list.Order.Length; i++) { Add(list.Order[i - 1].By, list.Order[i].By, Dependency.Write, list.Order[i]); }
+        for (int i = 1; i < list.Order.Length; i++) { Add(list.Order[i - 1].Txn, list.Order[i].Txn, Dependency.Write, list.Order[i]); }
         if (list.Order.Length > 0)
         {
-            foreach (ListAppend unseen in list.Unseen) { Add(list.Order[^1].By, unseen.By, Dependency.Write, unseen); }
+            foreach (ListAppend unseen in list.Unseen)
+            {
+                Add(list.Order[^1].Txn, unseen.Txn, Dependency.Write, unseen);
+            }
         }
 
-        int helper = -1;
-        HashSet<Transaction> late = [.. list.Unseen.Select(a => a.By)];
-        bool haveRivals = list.Reads.Count(r => r.Seen.Length == list.Order.Length && late.Contains(r.By)) > 1;
+        int auxiliary = -1;
+        HashSet<Transaction> unseenWriters = [.. list.Unseen.Select(a => a.Txn)];
+        bool isLostUpdate =
+            list.Reads.Count(r => r.Seen.Length == list.Order.Length && unseenWriters.Contains(r.Txn)) > 1;
         foreach (ListRead read in list.Reads)
         {
             int seen = read.Seen.Length;
             if (seen > list.Order.Length) { continue; } // The list's version order is unknown.
-            if (seen > 0) { Add(list.Order[seen - 1].By, read.By, Dependency.Read, list.Order[seen - 1]); }
+            if (seen > 0) { Add(list.Order[seen - 1].Txn, read.Txn, Dependency.Read, list.Order[seen - 1]); }
             if (seen < list.Order.Length)
             {
-                Add(read.By, list.Order[seen].By, Dependency.Anti, list.Order[seen]);
+                Add(read.Txn, list.Order[seen].Txn, Dependency.Anti, list.Order[seen]);
             }
-            else if (late.Contains(read.By))
+            else if (unseenWriters.Contains(read.Txn))
             {
                 // The transaction read the whole order and then appended, so its append is the next version. Two such
                 // transactions are a lost update, which is already reported, so a few edges suffice. The auxiliary node
                 // is not used, because it would create a cycle from the transaction to itself.
-                foreach (ListAppend unseen in list.Unseen.Where(a => a.By != read.By).Take(haveRivals ? MaxDirectEdges : int.MaxValue))
+                foreach (ListAppend unseen in list.Unseen.Where(a => a.Txn != read.Txn).Take(isLostUpdate ? MaxDirectEdges : int.MaxValue))
                 {
-                    Add(read.By, unseen.By, haveRivals ? Dependency.Anti : Dependency.Write, unseen);
+                    Add(read.Txn, unseen.Txn, isLostUpdate ? Dependency.Anti : Dependency.Write, unseen);
                 }
             }
-            else if (late.Count > 0)
+            else if (unseenWriters.Count > 0)
             {
-                if (helper < 0)
+                if (auxiliary < 0)
                 {
-                    helper = Nodes++;
-                    foreach (ListAppend unseen in list.Unseen) { _edges.Add(new(helper, unseen.By.Node, Dependency.Continued, unseen)); }
+                    auxiliary = Nodes++;
+                    foreach (ListAppend unseen in list.Unseen) { _edges.Add(new(auxiliary, unseen.Txn.Node, Dependency.Continued, unseen)); }
                 }
 
-                _edges.Add(new(read.By.Node, helper, Dependency.Anti, list.Unseen[0]));
+                _edges.Add(new(read.Txn.Node, auxiliary, Dependency.Anti, list.Unseen[0]));
             }
         }
     }

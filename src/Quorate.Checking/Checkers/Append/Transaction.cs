@@ -1,20 +1,20 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>An append of one value to one list.</summary>
-/// <param name="By">The transaction.</param>
+/// <param name="Txn">The transaction.</param>
 /// <param name="List">The list.</param>
 /// <param name="Value">The value, which is unique within the list.</param>
-internal sealed record ListAppend(Transaction By, AppendList List, string Value)
+internal sealed record ListAppend(Transaction Txn, AppendList List, string Value)
 {
     /// <summary>True if this is the transaction's last append to the list.</summary>
     public bool IsFinal { get; set; } = true;
 }
 
 /// <summary>A read of one list, excluding the reader's own earlier appends.</summary>
-/// <param name="By">The transaction.</param>
+/// <param name="Txn">The transaction.</param>
 /// <param name="List">The list.</param>
 /// <param name="Seen">The values that other transactions appended, in order.</param>
-internal sealed record ListRead(Transaction By, AppendList List, string[] Seen);
+internal sealed record ListRead(Transaction Txn, AppendList List, string[] Seen);
 
 /// <summary>The appends and reads of one list.</summary>
 internal sealed class AppendList

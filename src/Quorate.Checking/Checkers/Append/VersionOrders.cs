@@ -28,32 +28,32 @@ internal static class VersionOrders
     {
         foreach (ListRead read in list.Reads)
         {
-            var met = new HashSet<string>();
+            var distinct = new HashSet<string>();
             foreach (string value in read.Seen)
             {
                 list.Seen.Add(value);
-                if (!met.Add(value)) { findings.Add("duplicate", $"A read of {list.Name} shows {value} twice; it was appended once.", read.By); }
+                if (!distinct.Add(value)) { findings.Add("duplicate", $"A read of {list.Name} shows {value} twice; it was appended once.", read.Txn); }
                 if (!list.Appends.TryGetValue(value, out ListAppend? append))
                 {
                     findings.Add(
-                        "garbage read", $"A read of {list.Name} shows {value}, which no client appended.", read.By);
+                        "garbage read", $"A read of {list.Name} shows {value}, which no client appended.", read.Txn);
                 }
-                else if (append.By.Source.Outcome == HistoryOutcome.Failed)
+                else if (append.Txn.Source.Outcome == HistoryOutcome.Failed)
                 {
-                    findings.Add("G1a (aborted read)", $"A read of {list.Name} shows {value}, whose transaction was aborted.", append.By, read.By);
+                    findings.Add("G1a (aborted read)", $"A read of {list.Name} shows {value}, whose transaction was aborted.", append.Txn, read.Txn);
                 }
-                else if (append.By == read.By)
+                else if (append.Txn == read.Txn)
                 {
-                    findings.Add("internal inconsistency", $"A transaction reads {value} in {list.Name} before it appends it.", read.By);
+                    findings.Add("internal inconsistency", $"A transaction reads {value} in {list.Name} before it appends it.", read.Txn);
                 }
             }
 
-            if (read.Seen.Length > 0 && list.Appends.TryGetValue(read.Seen[^1], out ListAppend? last) && !last.IsFinal && last.By != read.By)
+            if (read.Seen.Length > 0 && list.Appends.TryGetValue(read.Seen[^1], out ListAppend? last) && !last.IsFinal && last.Txn != read.Txn)
             {
                 findings.Add(
                     "G1b (intermediate read)",
                     $"A read of {list.Name} ends in {last.Value}, after which the same transaction appended more: it was seen half done.",
-                    last.By, read.By);
+                    last.Txn, read.Txn);
             }
         }
     }
@@ -62,26 +62,26 @@ internal static class VersionOrders
     {
         ListRead? longest = list.Reads.MaxBy(read => read.Seen.Length);
         string[] order = longest?.Seen ?? NoValues;
-        bool isSound = order.Distinct().Count() == order.Length && order.All(v => list.Appends.TryGetValue(v, out ListAppend? a) && a.By.Node >= 0);
+        bool isConsistent = order.Distinct().Count() == order.Length && order.All(v => list.Appends.TryGetValue(v, out ListAppend? a) && a.Txn.Node >= 0);
         foreach (ListRead read in list.Reads)
         {
             if (order.AsSpan(0, read.Seen.Length).SequenceEqual(read.Seen)) { continue; }
-            isSound = false;
+            isConsistent = false;
             findings.Add(
-                "incompatible order", $"Two reads of {list.Name} show its values in orders of which neither begins the other.", longest!.By, read.By);
+                "incompatible order", $"Two reads of {list.Name} show its values in orders of which neither begins the other.", longest!.Txn, read.Txn);
         }
 
-        if (!isSound) { return; } // The anomaly is already reported, and the order cannot be trusted.
+        if (!isConsistent) { return; } // The anomaly is already reported, and the order cannot be trusted.
         list.Order = [.. order.Select(v => list.Appends[v])];
-        list.Unseen.AddRange(list.Appends.Values.Where(a => a.By.Node >= 0 && !list.Seen.Contains(a.Value)));
-        foreach (IGrouping<int, ListRead> same in list.Reads.Where(r => r.By.Appends.Exists(a => a.List == list)).GroupBy(r => r.Seen.Length))
+        list.Unseen.AddRange(list.Appends.Values.Where(a => a.Txn.Node >= 0 && !list.Seen.Contains(a.Value)));
+        foreach (IGrouping<int, ListRead> same in list.Reads.Where(r => r.Txn.Appends.Exists(a => a.List == list)).GroupBy(r => r.Seen.Length))
         {
-            ListRead[] rivals = [.. same.Take(2)];
-            if (rivals.Length < 2) { continue; }
+            ListRead[] conflicting = [.. same.Take(2)];
+            if (conflicting.Length < 2) { continue; }
             findings.Add(
                 "lost update",
                 $"Two transactions read the same state of {list.Name} and both appended to it: the second did not see what the first had done.",
-                rivals[0].By, rivals[1].By);
+                conflicting[0].Txn, conflicting[1].Txn);
         }
     }
 }

@@ -32,7 +32,7 @@ internal static class CompactionRules
             {
                 findings.Add("compacted twice", $"Revision {limit} had been compacted, and then {again.Revision} was; that is refused.", greatest, operation);
             }
-            else if (Past(operation.Request, operation.Response!).Any(r => r < limit))
+            else if (PastRevisions(operation.Request, operation.Response!).Any(r => r < limit))
             {
                 findings.Add("read of compacted revision", $"Revision {limit} had been compacted, and an older one was read; that is refused.", greatest, operation);
             }
@@ -45,11 +45,12 @@ internal static class CompactionRules
 
     private static long Revision(EtcdOperation compaction) => ((EtcdRequest.Compact)compaction.Request).Revision;
 
-    private static IEnumerable<long> Past(EtcdRequest request, EtcdResponse response) => (request, response) switch
-    {
-        (EtcdRequest.Range { Revision: > 0 } range, _) => [range.Revision],
-        (EtcdRequest.Txn txn, EtcdResponse.Txn answer) =>
-            (answer.Succeeded ? txn.Success : txn.Failure).Zip(answer.Parts, Past).SelectMany(r => r),
-        _ => [],
-    };
+    private static IEnumerable<long> PastRevisions(EtcdRequest request, EtcdResponse response) =>
+        (request, response) switch
+        {
+            (EtcdRequest.Range { Revision: > 0 } range, _) => [range.Revision],
+            (EtcdRequest.Txn txn, EtcdResponse.Txn answer) =>
+                (answer.Succeeded ? txn.Success : txn.Failure).Zip(answer.Parts, PastRevisions).SelectMany(r => r),
+            _ => [],
+        };
 }

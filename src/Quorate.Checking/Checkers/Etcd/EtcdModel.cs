@@ -55,10 +55,10 @@ internal sealed class EtcdModel : IModel
         if (findings.All.Count == 0)
         {
             var table = new StoreTable(keys);
-            var sightings = new Sightings(operations, order.Gaps);
-            sightings.Pin(unknown, order, findings);
-            MarkOpen(table, unknown, order, sightings);
-            new StoreReplay(order, sightings, table, findings).Run(operations);
+            var observations = new Observations(operations, order.Gaps);
+            observations.AssignRevisions(unknown, order, findings);
+            MarkPossibleWrites(table, unknown, order, observations);
+            new StoreReplay(order, observations, table, findings).Run(operations);
             watches = new WatchRules(table, CompactionRules.Greatest(operations), findings).Check(operations);
         }
 
@@ -75,9 +75,10 @@ internal sealed class EtcdModel : IModel
 
     // A missing revision is one that no acknowledged write created. An unanswered write that was not matched to one may
     // have created any unmatched missing revision, unless a client had seen that revision before the write was sent.
-    private static void MarkOpen(StoreTable table, UnknownWrite[] unknown, RevisionOrder order, Sightings sightings)
+    private static void MarkPossibleWrites(
+        StoreTable table, UnknownWrite[] unknown, RevisionOrder order, Observations observations)
     {
-        long[] open = [.. order.Gaps.Where(g => sightings.MadeBy(g) is null)];
+        long[] open = [.. order.Gaps.Where(g => observations.WriterOf(g) is null)];
         long[] deadlines = [.. open.Select(order.Deadline)];
         foreach (UnknownWrite write in unknown.Where(u => u.Revision == 0))
         {

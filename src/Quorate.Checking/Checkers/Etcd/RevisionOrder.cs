@@ -59,7 +59,7 @@ internal sealed class RevisionOrder
         CheckUnique();
         if (_findings.All.Count > 0) { return; }
         CheckGaps([.. unanswered.Order()]);
-        CheckClock();
+        CheckRealTime();
     }
 
     private void CheckUnique()
@@ -87,9 +87,9 @@ internal sealed class RevisionOrder
     {
         long known = Empty;
         int eligible = 0;
-        foreach (EtcdOperation told in Writes.Concat(_byRevision.TakeLast(1)))
+        foreach (EtcdOperation reported in Writes.Concat(_byRevision.TakeLast(1)))
         {
-            for (long gap = known + 1; gap < told.Revision || (gap == told.Revision && !told.Wrote); gap++)
+            for (long gap = known + 1; gap < reported.Revision || (gap == reported.Revision && !reported.Wrote); gap++)
             {
                 long deadline = Deadline(gap);
                 while (eligible < unanswered.Length && unanswered[eligible] <= deadline) { eligible++; }
@@ -105,22 +105,22 @@ internal sealed class RevisionOrder
                 }
             }
 
-            known = Math.Max(known, told.Revision);
+            known = Math.Max(known, reported.Revision);
         }
     }
 
     // A response must have at least the highest revision that any client observed before the request. A write must have
     // a higher one.
-    private void CheckClock()
+    private void CheckRealTime()
     {
-        EtcdOperation[] byAnswer = [.. _byRevision.OrderBy(o => o.Returned)];
+        EtcdOperation[] byReturn = [.. _byRevision.OrderBy(o => o.Returned)];
         EtcdOperation? newest = null;
         int next = 0;
         foreach (EtcdOperation operation in _byRevision.Where(o => o.IsLinearizable).OrderBy(o => o.Invoked))
         {
-            for (; next < byAnswer.Length && byAnswer[next].Returned < operation.Invoked; next++)
+            for (; next < byReturn.Length && byReturn[next].Returned < operation.Invoked; next++)
             {
-                if (newest is null || byAnswer[next].Revision > newest.Revision) { newest = byAnswer[next]; }
+                if (newest is null || byReturn[next].Revision > newest.Revision) { newest = byReturn[next]; }
             }
 
             if (newest is null) { continue; }

@@ -7,21 +7,21 @@ namespace Quorate.Checking.Checkers.Etcd;
 internal sealed class StoreReplay
 {
     private readonly RevisionOrder _order;
-    private readonly Sightings _sightings;
+    private readonly Observations _observations;
     private readonly StoreTable _table;
-    private readonly AnswerRules _rules;
+    private readonly ResponseRules _rules;
     private readonly PriorityQueue<(EtcdOperation By, EtcdRequest Request, EtcdResponse Response), (long, long)> _reads = new();
 
     /// <param name="order">The writes and the missing revisions, already validated.</param>
-    /// <param name="sightings">The observed effects of the missing revisions.</param>
+    /// <param name="observations">The observed effects of the missing revisions.</param>
     /// <param name="table">The empty store.</param>
     /// <param name="findings">Receives the violations.</param>
-    public StoreReplay(RevisionOrder order, Sightings sightings, StoreTable table, Findings findings)
+    public StoreReplay(RevisionOrder order, Observations observations, StoreTable table, Findings findings)
     {
         _order = order;
-        _sightings = sightings;
+        _observations = observations;
         _table = table;
-        _rules = new AnswerRules(table, findings);
+        _rules = new ResponseRules(table, findings);
     }
 
     /// <summary>Runs the replay, which leaves the table at the last revision.</summary>
@@ -35,12 +35,12 @@ internal sealed class StoreReplay
         int gap = 0;
         foreach (EtcdOperation write in _order.Writes)
         {
-            for (; gap < _order.Gaps.Count && _order.Gaps[gap] < write.Revision; gap++) { Pass(_order.Gaps[gap]); }
+            for (; gap < _order.Gaps.Count && _order.Gaps[gap] < write.Revision; gap++) { ReplayGap(_order.Gaps[gap]); }
             CheckReadsBefore(write.Revision);
             Apply(write);
         }
 
-        for (; gap < _order.Gaps.Count; gap++) { Pass(_order.Gaps[gap]); }
+        for (; gap < _order.Gaps.Count; gap++) { ReplayGap(_order.Gaps[gap]); }
         CheckReadsBefore(long.MaxValue);
     }
 
@@ -52,20 +52,20 @@ internal sealed class StoreReplay
         }
 
         // A historical read in a transaction cannot see the revision that the transaction creates.
-        EnqueuePast(operation, operation.Request, response, operation.Wrote ? operation.Revision - 1 : operation.Revision);
+        EnqueueHistorical(operation, operation.Request, response, operation.Wrote ? operation.Revision - 1 : operation.Revision);
     }
 
     // A historical read is checked at the revision that it requested.
-    private void EnqueuePast(EtcdOperation by, EtcdRequest request, EtcdResponse response, long newest)
+    private void EnqueueHistorical(EtcdOperation op, EtcdRequest request, EtcdResponse response, long newest)
     {
         if (request is EtcdRequest.Range { Revision: > 0 } past)
         {
-            if (_rules.CheckNotFuture(by, past, newest)) { _reads.Enqueue((by, request, response), (past.Revision, by.Invoked)); }
+            if (_rules.CheckNotFuture(op, past, newest)) { _reads.Enqueue((op, request, response), (past.Revision, op.Invoked)); }
         }
         else if (response is EtcdResponse.Txn txn)
         {
             EtcdRequest[] taken = Taken((EtcdRequest.Txn)request, txn.Succeeded);
-            for (int i = 0; i < taken.Length; i++) { EnqueuePast(by, taken[i], txn.Parts[i], newest); }
+            for (int i = 0; i < taken.Length; i++) { EnqueueHistorical(op, taken[i], txn.Parts[i], newest); }
         }
     }
 
@@ -85,28 +85,28 @@ internal sealed class StoreReplay
         Run(write, write.Request, write.Response!, write.Revision);
     }
 
-    private void Run(EtcdOperation by, EtcdRequest request, EtcdResponse response, long revision)
+    private void Run(EtcdOperation op, EtcdRequest request, EtcdResponse response, long revision)
     {
         switch (request)
         {
             case EtcdRequest.Put put:
                 int key = Index(put.Key);
-                if (put.PrevKv) { _rules.CheckPrevious(by, key, ((EtcdResponse.Put)response).Prev); }
-                _table.Put(key, revision, put.Value, put.Lease, by);
+                if (put.PrevKv) { _rules.CheckPrevious(op, key, ((EtcdResponse.Put)response).Prev); }
+                _table.Put(key, revision, put.Value, put.Lease, op);
                 break;
             case EtcdRequest.Delete delete:
-                _rules.CheckDelete(by, delete, (EtcdResponse.Delete)response);
-                if (by.Wrote) { Delete(delete.Span, revision, by); }
+                _rules.CheckDelete(op, delete, (EtcdResponse.Delete)response);
+                if (op.Wrote) { Delete(delete.Span, revision, op); }
                 break;
             case EtcdRequest.Range range:
-                _rules.CheckRange(by, range, (EtcdResponse.Range)response, revision);
+                _rules.CheckRange(op, range, (EtcdResponse.Range)response, revision);
                 break;
             case EtcdRequest.Txn txn:
                 EtcdResponse.Txn answer = (EtcdResponse.Txn)response;
                 EtcdRequest[] taken = Taken(txn, answer.Succeeded);
                 for (int i = 0; i < taken.Length; i++)
                 {
-                    if (taken[i] is not EtcdRequest.Range { Revision: > 0 }) { Run(by, taken[i], answer.Parts[i], revision); }
+                    if (taken[i] is not EtcdRequest.Range { Revision: > 0 }) { Run(op, taken[i], answer.Parts[i], revision); }
                 }
 
                 break;
@@ -116,15 +116,15 @@ internal sealed class StoreReplay
     }
 
     // Applies the effects of a missing revision, as far as they are known.
-    private void Pass(long gap)
+    private void ReplayGap(long gap)
     {
         CheckReadsBefore(gap);
-        IReadOnlyDictionary<string, Sighting> seen = _sightings.At(gap);
-        switch (_sightings.MadeBy(gap))
+        IReadOnlyDictionary<string, Observation> seen = _observations.At(gap);
+        switch (_observations.WriterOf(gap))
         {
             case null:
-                Show(gap, seen, by: null);
-                _table.PassOpenGap(gap);
+                ApplyObserved(gap, seen, op: null);
+                _table.PassUnassignedGap(gap);
                 break;
             case UnknownWrite.Request { Operation: { Request: EtcdRequest.Txn txn } operation }:
                 bool? holds = _rules.Holds(txn);
@@ -132,17 +132,17 @@ internal sealed class StoreReplay
                 bool couldElse = CanHaveDone(txn.Failure, seen);
                 if (holds is { } result && !(result ? couldThen : couldElse)) { _rules.ReportBranch(operation, gap, result, seen.Values.First().By); }
                 EtcdRequest[]? taken = holds is { } known ? Taken(txn, known) : couldThen == couldElse ? null : Taken(txn, couldThen);
-                if (taken is null || taken.Any(t => t is EtcdRequest.Txn)) { ShowPartOf(operation.Request, gap, seen, operation); }
+                if (taken is null || taken.Any(t => t is EtcdRequest.Txn)) { ApplyPartlyKnown(operation.Request, gap, seen, operation); }
                 else { RunUnanswered(taken, gap, operation); }
                 break;
             case UnknownWrite.Request request:
                 RunUnanswered([request.Operation.Request], gap, request.Operation);
                 break;
             case UnknownWrite.LeaseEnd lease:
-                Show(gap, seen, by: null);
+                ApplyObserved(gap, seen, op: null);
                 foreach (KeySpan key in lease.Deletes().Where(d => !seen.ContainsKey(d.Key)))
                 {
-                    _table.MarkUnsure(Index(key.Key), gap, mayBePut: false, mayBeDeleted: true);
+                    _table.MarkUncertain(Index(key.Key), gap, mayBePut: false, mayBeDeleted: true);
                 }
 
                 break;
@@ -151,53 +151,54 @@ internal sealed class StoreReplay
         }
     }
 
-    private void RunUnanswered(EtcdRequest[] requests, long revision, EtcdOperation by)
+    private void RunUnanswered(EtcdRequest[] requests, long revision, EtcdOperation op)
     {
         foreach (EtcdRequest request in requests)
         {
-            if (request is EtcdRequest.Put put) { _table.Put(Index(put.Key), revision, put.Value, put.Lease, by); }
-            else if (request is EtcdRequest.Delete delete) { Delete(delete.Span, revision, by); }
+            if (request is EtcdRequest.Put put) { _table.Put(Index(put.Key), revision, put.Value, put.Lease, op); }
+            else if (request is EtcdRequest.Delete delete) { Delete(delete.Span, revision, op); }
         }
     }
 
     // Applies the changes that clients observed at a missing revision.
-    private void Show(long gap, IReadOnlyDictionary<string, Sighting> seen, EtcdOperation? by)
+    private void ApplyObserved(long gap, IReadOnlyDictionary<string, Observation> seen, EtcdOperation? op)
     {
-        foreach ((string name, Sighting sighting) in seen)
+        foreach ((string name, Observation observation) in seen)
         {
             int key = Index(name);
-            if (sighting.IsBoth) { _table.MarkUnsure(key, gap, mayBePut: true, mayBeDeleted: true); }
-            else if (sighting.Kv is { } kv) { _table.Put(key, gap, kv.Value, kv.Lease, by); }
-            else { _table.Delete(key, gap, by); }
+            if (observation.IsPutAndDelete) { _table.MarkUncertain(key, gap, mayBePut: true, mayBeDeleted: true); }
+            else if (observation.Kv is { } kv) { _table.Put(key, gap, kv.Value, kv.Lease, op); }
+            else { _table.Delete(key, gap, op); }
         }
     }
 
     // Handles a transaction of unknown outcome whose exact effects cannot be determined. It applies the observed
     // changes, and marks the other keys that the transaction may have written as uncertain.
-    private void ShowPartOf(EtcdRequest request, long gap, IReadOnlyDictionary<string, Sighting> seen, EtcdOperation by)
+    private void ApplyPartlyKnown(
+        EtcdRequest request, long gap, IReadOnlyDictionary<string, Observation> seen, EtcdOperation op)
     {
-        Show(gap, seen, by);
-        var unsure = new SortedDictionary<string, (bool Put, bool Delete)>(StringComparer.Ordinal);
-        foreach ((string key, string _) in Effects.Puts(request)) { unsure[key] = (Put: true, Delete: false); }
+        ApplyObserved(gap, seen, op);
+        var uncertain = new SortedDictionary<string, (bool Put, bool Delete)>(StringComparer.Ordinal);
+        foreach ((string key, string _) in Effects.Puts(request)) { uncertain[key] = (Put: true, Delete: false); }
         foreach (KeySpan span in Effects.Deletes(request))
         {
             (int from, int to) = span.Among(_table.Keys);
-            foreach (string key in _table.Keys[from..to]) { unsure[key] = (unsure.GetValueOrDefault(key).Put, Delete: true); }
+            foreach (string key in _table.Keys[from..to]) { uncertain[key] = (uncertain.GetValueOrDefault(key).Put, Delete: true); }
         }
 
-        foreach ((string key, (bool put, bool delete)) in unsure)
+        foreach ((string key, (bool put, bool delete)) in uncertain)
         {
-            if (!seen.ContainsKey(key)) { _table.MarkUnsure(Index(key), gap, put, delete); }
+            if (!seen.ContainsKey(key)) { _table.MarkUncertain(Index(key), gap, put, delete); }
         }
     }
 
-    private void Delete(KeySpan span, long revision, EtcdOperation? by)
+    private void Delete(KeySpan span, long revision, EtcdOperation? op)
     {
         (int from, int to) = span.Among(_table.Keys);
-        for (int key = from; key < to; key++) { _table.Delete(key, revision, by); }
+        for (int key = from; key < to; key++) { _table.Delete(key, revision, op); }
     }
 
-    private static bool CanHaveDone(EtcdRequest[] list, IReadOnlyDictionary<string, Sighting> seen)
+    private static bool CanHaveDone(EtcdRequest[] list, IReadOnlyDictionary<string, Observation> seen)
     {
         var whole = new EtcdRequest.Txn([], list, []);
         return seen.All(s =>

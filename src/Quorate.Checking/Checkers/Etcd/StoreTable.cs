@@ -28,7 +28,7 @@ internal sealed class StoreTable
 
     // All changes so far, including uncertain ones.
     private readonly List<Change> _changes = [];
-    private long _lastOpenGap; // The last replayed gap that is not assigned to any write.
+    private long _lastUnassignedGap; // The last replayed gap that is not assigned to any write.
 
     /// <param name="keys">All keys of the history, sorted by code unit.</param>
     public StoreTable(string[] keys)
@@ -62,66 +62,67 @@ internal sealed class StoreTable
     public KeyVersion this[int key] => _versions[key];
 
     /// <summary>True if the key may have been set since its newest certain version.</summary>
-    public bool MayBePut(int key) => IsOpen(key, _putGapsFrom) || _mayBePutAt[key] > _versions[key].Since;
+    public bool MayBePut(int key) => MayHaveChangedInGap(key, _putGapsFrom) || _mayBePutAt[key] > _versions[key].Since;
 
     /// <summary>True if the key may have been deleted since its newest certain version.</summary>
-    public bool MayBeDeleted(int key) => IsOpen(key, _deleteGapsFrom) || _mayBeDeletedAt[key] > _versions[key].Since;
+    public bool MayBeDeleted(int key) =>
+        MayHaveChangedInGap(key, _deleteGapsFrom) || _mayBeDeletedAt[key] > _versions[key].Since;
 
     /// <summary>True if this revision or a later one may have set the key without that being observed.</summary>
-    public bool WasUnsureSince(int key, long revision) => _mayBePutAt[key] >= revision;
+    public bool MayBePutSince(int key, long revision) => _mayBePutAt[key] >= revision;
 
     /// <summary>Returns the key's state, or null if it is uncertain.</summary>
     public KeyVersion? Certain(int key) => MayBePut(key) || MayBeDeleted(key) ? null : _versions[key];
 
     /// <summary>True if the key certainly exists.</summary>
-    public bool IsThere(int key) => _versions[key].IsPresent && !MayBeDeleted(key);
+    public bool IsCertainlyPresent(int key) => _versions[key].IsPresent && !MayBeDeleted(key);
 
     /// <summary>True if the key may exist.</summary>
-    public bool MayBeThere(int key) => _versions[key].IsPresent || MayBePut(key);
+    public bool MayBePresent(int key) => _versions[key].IsPresent || MayBePut(key);
 
     /// <summary>Sets a key.</summary>
-    public void Put(int key, long revision, string? value, long lease, EtcdOperation? by)
+    public void Put(int key, long revision, string? value, long lease, EtcdOperation? writer)
     {
         KeyVersion? before = Certain(key);
-        var after = KeyVersion.Put(revision, value, lease, before, by);
-        Note(new Change(revision, Keys[key], IsPut: true, IsCertain: true, after, BeforeRevision(key, revision, before)));
+        var after = KeyVersion.Put(revision, value, lease, before, writer);
+        Record(new Change(revision, Keys[key], IsPut: true, IsCertain: true, after, BeforeRevision(key, revision, before)));
         _versions[key] = after;
     }
 
     /// <summary>Deletes a key if it may exist.</summary>
-    public void Delete(int key, long revision, EtcdOperation? by)
+    public void Delete(int key, long revision, EtcdOperation? writer)
     {
-        if (!MayBeThere(key)) { return; }
+        if (!MayBePresent(key)) { return; }
         KeyVersion? before = Certain(key);
-        var after = KeyVersion.Absent(revision, by);
-        Note(new Change(revision, Keys[key], IsPut: false, IsCertain: IsThere(key), after, BeforeRevision(key, revision, before)));
+        var after = KeyVersion.Absent(revision, writer);
+        Record(new Change(revision, Keys[key], IsPut: false, IsCertain: IsCertainlyPresent(key), after, BeforeRevision(key, revision, before)));
         _versions[key] = after;
     }
 
     /// <summary>Records that a revision may have changed a key.</summary>
-    public void MarkUnsure(int key, long revision, bool mayBePut, bool mayBeDeleted)
+    public void MarkUncertain(int key, long revision, bool mayBePut, bool mayBeDeleted)
     {
         if (mayBePut)
         {
             _mayBePutAt[key] = revision;
-            Note(new Change(revision, Keys[key], IsPut: true, IsCertain: false, KeyVersion.Put(revision, null, lease: -1, null, null), null));
+            Record(new Change(revision, Keys[key], IsPut: true, IsCertain: false, KeyVersion.Put(revision, null, lease: -1, null, null), null));
         }
 
         if (mayBeDeleted)
         {
             _mayBeDeletedAt[key] = revision;
-            Note(new Change(revision, Keys[key], IsPut: false, IsCertain: false, KeyVersion.Absent(revision, null), null));
+            Record(new Change(revision, Keys[key], IsPut: false, IsCertain: false, KeyVersion.Absent(revision, null), null));
         }
     }
 
     /// <summary>Advances past a missing revision that is not assigned to any write.</summary>
-    public void PassOpenGap(long revision) => _lastOpenGap = revision;
+    public void PassUnassignedGap(long revision) => _lastUnassignedGap = revision;
 
-    private bool IsOpen(int key, long[] gapsFrom) => _lastOpenGap > _versions[key].Since && _lastOpenGap >= gapsFrom[key];
+    private bool MayHaveChangedInGap(int key, long[] gapsFrom) => _lastUnassignedGap > _versions[key].Since && _lastUnassignedGap >= gapsFrom[key];
 
     // If a transaction changes a key twice, a watch still reports the state before the transaction as the previous one.
     private KeyVersion? BeforeRevision(int key, long revision, KeyVersion? before) =>
         _versions[key].Since == revision ? _changes.FindLast(c => c.Revision == revision && c.Key == Keys[key])?.Before : before;
 
-    private void Note(Change change) => _changes.Add(change);
+    private void Record(Change change) => _changes.Add(change);
 }

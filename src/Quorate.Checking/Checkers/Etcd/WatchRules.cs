@@ -35,7 +35,7 @@ internal sealed class WatchRules
         foreach (IGrouping<int, EtcdOperation> process in operations
             .Where(o => o.Request is EtcdRequest.Watch or EtcdRequest.WatchNext).GroupBy(o => o.Source.Process))
         {
-            OneWatch? watch = null;
+            WatchStream? watch = null;
             foreach (EtcdOperation operation in process)
             {
                 if (operation.Request is EtcdRequest.Watch request)
@@ -43,7 +43,7 @@ internal sealed class WatchRules
                     count++;
                     watch?.Check();
                     IEnumerable<Change> changes = request.Span.IsSingle ? _byKey[request.Span.Key] : _changes.Where(c => request.Span.Contains(c.Key));
-                    watch = new OneWatch(operation, request, [.. changes.Where(c => c.IsPut ? !request.NoPut : !request.NoDelete)], _compacted, _findings);
+                    watch = new WatchStream(operation, request, [.. changes.Where(c => c.IsPut ? !request.NoPut : !request.NoDelete)], _compacted, _findings);
                 }
                 else if (watch is null)
                 {
@@ -63,9 +63,9 @@ internal sealed class WatchRules
     }
 
     // `changes` are the changes that the watch must deliver, in revision order.
-    private sealed class OneWatch(EtcdOperation opened, EtcdRequest.Watch request, Change[] changes, long compacted, Findings findings)
+    private sealed class WatchStream(EtcdOperation opened, EtcdRequest.Watch request, Change[] changes, long compacted, Findings findings)
     {
-        private readonly List<(EtcdOperation By, long Notice, EtcdEvent[] Events)> _told = [];
+        private readonly List<(EtcdOperation By, long Notice, EtcdEvent[] Events)> _received = [];
         private int _next;
         private long _last;
 
@@ -76,13 +76,13 @@ internal sealed class WatchRules
         /// <summary>Records a response: a progress notification, or events grouped by revision.</summary>
         public void Take(EtcdOperation operation, EtcdResponse.WatchNext response)
         {
-            if (response.IsProgress) { _told.Add((operation, response.Revision, [])); }
+            if (response.IsProgress) { _received.Add((operation, response.Revision, [])); }
             int next = 0;
             while (next < response.Events.Length)
             {
                 int end = next + 1;
                 while (end < response.Events.Length && response.Events[end].Kv.Mod == response.Events[next].Kv.Mod) { end++; }
-                _told.Add((operation, 0, response.Events[next..end]));
+                _received.Add((operation, 0, response.Events[next..end]));
                 next = end;
             }
         }
@@ -94,9 +94,9 @@ internal sealed class WatchRules
         public void Check()
         {
             if (!CheckStream()) { return; }
-            foreach ((EtcdOperation by, long notice, EtcdEvent[] events) in _told)
+            foreach ((EtcdOperation op, long notice, EtcdEvent[] events) in _received)
             {
-                if (!(notice > 0 ? CheckNotice(by, notice) : CheckRevision(by, events[0].Kv.Mod, events))) { return; }
+                if (!(notice > 0 ? CheckNotice(op, notice) : CheckRevision(op, events[0].Kv.Mod, events))) { return; }
             }
         }
 
@@ -104,8 +104,8 @@ internal sealed class WatchRules
         {
             var seen = new HashSet<(string, long, bool)>();
             (EtcdOperation? previous, EtcdOperation? notice) = (null, null);
-            (long last, long noticed) = (0, 0);
-            foreach ((EtcdOperation by, long revision, EtcdEvent[] events) in _told)
+            (long last, long progressRevision) = (0, 0);
+            foreach ((EtcdOperation op, long revision, EtcdEvent[] events) in _received)
             {
                 if (revision > 0)
                 {
@@ -114,70 +114,71 @@ internal sealed class WatchRules
                         return Report(
                             "bookmarkable",
                             $"it received a progress notice for revision {revision} after an event of revision {last}",
-                            previous, by);
+                            previous, op);
                     }
 
-                    if (revision > noticed) { (noticed, notice) = (revision, by); }
+                    if (revision > progressRevision) { (progressRevision, notice) = (revision, op); }
                     continue;
                 }
 
-                if (!CheckEvents(by, previous, events, seen)) { return false; }
-                long told = events[0].Kv.Mod;
-                if (told < last)
+                if (!CheckEvents(op, previous, events, seen)) { return false; }
+                long received = events[0].Kv.Mod;
+                if (received < last)
                 {
-                    return Report("ordered", $"it received revision {told} after revision {last}", previous, by);
+                    return Report("ordered", $"it received revision {received} after revision {last}", previous, op);
                 }
 
-                if (told == last) { return Report("atomic", $"the events of revision {told} came in more than one response", previous, by); }
-                if (told <= noticed)
+                if (received == last) { return Report("atomic", $"the events of revision {received} came in more than one response", previous, op); }
+                if (received <= progressRevision)
                 {
                     return Report(
-                        "bookmarkable", $"it received revision {told} after a progress notice for revision {noticed}",
-                        notice, by);
+                        "bookmarkable",
+                        $"it received revision {received} after a progress notice for revision {progressRevision}",
+                        notice, op);
                 }
 
-                (last, previous) = (told, by);
+                (last, previous) = (received, op);
             }
 
             return true;
         }
 
-        private bool CheckEvents(EtcdOperation by, EtcdOperation? previous, EtcdEvent[] events, HashSet<(string, long, bool)> seen)
+        private bool CheckEvents(EtcdOperation op, EtcdOperation? previous, EtcdEvent[] events, HashSet<(string, long, bool)> seen)
         {
             foreach (EtcdEvent e in events)
             {
                 if (!request.Span.Contains(e.Kv.Key) || (e.IsPut ? request.NoPut : request.NoDelete))
                 {
-                    return Report("filter", $"it received \"{e}\", which it did not request", by);
+                    return Report("filter", $"it received \"{e}\", which it did not request", op);
                 }
 
                 if (!seen.Add((e.Kv.Key, e.Kv.Mod, e.IsPut)) && changes.Count(c => c.Revision == e.Kv.Mod && c.Key == e.Kv.Key && c.IsPut == e.IsPut) < 2)
                 {
-                    return Report("unique", $"it received an event twice: {e}", previous, by);
+                    return Report("unique", $"it received an event twice: {e}", previous, op);
                 }
             }
 
             return true;
         }
 
-        private bool CheckNotice(EtcdOperation by, long revision)
+        private bool CheckNotice(EtcdOperation op, long revision)
         {
-            if (!Skip(revision + 1, "bookmarkable", "A progress notice for a later revision came before it", by)) { return false; }
+            if (!Skip(revision + 1, "bookmarkable", "A progress notice for a later revision came before it", op)) { return false; }
             if (_from == 0) { _from = revision + 1; }
             return true;
         }
 
-        private bool CheckRevision(EtcdOperation by, long revision, EtcdEvent[] events)
+        private bool CheckRevision(EtcdOperation op, long revision, EtcdEvent[] events)
         {
             if (revision < _from)
             {
-                return Report("resumable", $"it starts at revision {_from}, but received revision {revision}", by);
+                return Report("resumable", $"it starts at revision {_from}, but received revision {revision}", op);
             }
 
             if (_from == 0) { _from = revision; }
-            if (!Skip(revision, _last == 0 ? "resumable" : "reliable", "A later event came", by)) { return false; }
+            if (!Skip(revision, _last == 0 ? "resumable" : "reliable", "A later event came", op)) { return false; }
             _last = revision;
-            return Compare(by, revision, events);
+            return Compare(op, revision, events);
         }
 
         // Advances to a revision. All earlier changes must have been delivered by now.

@@ -28,7 +28,7 @@ internal sealed class LeaseModel : IModel
         {
             string key = operation.Key ?? throw new HistoryException(operation.Invoke.Line, "\"key\" is missing; it names the lease.");
             if (!leases.TryGetValue(key, out State? state)) { leases.Add(key, state = new State()); }
-            Take(operation, state, findings);
+            Apply(operation, state, findings);
         }
 
         return new Verdict
@@ -42,7 +42,7 @@ internal sealed class LeaseModel : IModel
         };
     }
 
-    private static void Take(HistoryOperation operation, State state, Findings findings)
+    private static void Apply(HistoryOperation operation, State state, Findings findings)
     {
         bool isOk = operation.Outcome == HistoryOutcome.Ok;
         switch (operation.Function)
@@ -51,24 +51,24 @@ internal sealed class LeaseModel : IModel
                 state.MinLifetime = new JsonMembers(operation.Invoke.Line, operation.Invoke.Json).Number("least", 0);
                 if (isOk)
                 {
-                    state.WasThere = true;
+                    state.HasExisted = true;
                     state.Extend(operation);
                 }
 
                 break;
             case "attach":
                 if (!isOk) { break; }
-                There(operation, state, findings);
+                ObservePresent(operation, state, findings);
                 state.Keys = Math.Max(state.Keys, Number(operation));
                 break;
             case "revoke":
-                if (operation.IsUnknown) { state.MayEnd = true; }
-                else if (isOk && state.WasThere) { (state.MayEnd, state.GoneBy) = (true, operation); }
+                if (operation.IsUnknown) { state.MayBeRevoked = true; }
+                else if (isOk && state.HasExisted) { (state.MayBeRevoked, state.GoneBy) = (true, operation); }
                 break;
             case "renew":
                 if (!isOk) { break; }
-                if (Number(operation) == 0) { Gone(operation, state, findings); }
-                else { There(operation, state, findings); state.Extend(operation); }
+                if (Number(operation) == 0) { ObserveGone(operation, state, findings); }
+                else { ObservePresent(operation, state, findings); state.Extend(operation); }
                 break;
             case "look":
                 if (!isOk) { break; }
@@ -77,13 +77,13 @@ internal sealed class LeaseModel : IModel
                 {
                     if (seen < state.Keys)
                     {
-                        findings.Add("keys apart", $"Of the {state.Keys} keys of the lease {operation.Key}, {seen} are there: they must vanish in one revision.", Shown(operation));
+                        findings.Add("keys apart", $"Of the {state.Keys} keys of the lease {operation.Key}, {seen} are there: they must vanish in one revision.", Labeled(operation));
                     }
 
-                    There(operation, state, findings);
+                    ObservePresent(operation, state, findings);
                     state.Keys = Math.Max(state.Keys, seen); // The attach may not have been acknowledged.
                 }
-                else if (state.Keys > 0) { Gone(operation, state, findings); }
+                else if (state.Keys > 0) { ObserveGone(operation, state, findings); }
 
                 break;
             default:
@@ -92,33 +92,33 @@ internal sealed class LeaseModel : IModel
         }
     }
 
-    private static void Gone(HistoryOperation operation, State state, Findings findings)
+    private static void ObserveGone(HistoryOperation operation, State state, Findings findings)
     {
-        if (!state.WasThere) { return; }
-        if (!state.MayEnd && state.Extended is { } last && operation.Returned < state.Until)
+        if (!state.HasExisted) { return; }
+        if (!state.MayBeRevoked && state.Extended is { } last && operation.Returned < state.Until)
         {
             findings.Add(
                 "ended early",
                 $"The lease {operation.Key} was gone at {operation.Returned}; it was renewed by an operation asked at {last.Invoked}, so it lives until {state.Until}.",
-                Shown(last),
-                Shown(operation));
+                Labeled(last),
+                Labeled(operation));
         }
 
         state.GoneBy = operation;
     }
 
-    private static void There(HistoryOperation operation, State state, Findings findings)
+    private static void ObservePresent(HistoryOperation operation, State state, Findings findings)
     {
-        state.WasThere = true;
+        state.HasExisted = true;
         if (state.GoneBy is { } gone)
         {
-            findings.Add("came back", $"The lease {operation.Key} was gone at {gone.Returned}, and is there again.", Shown(gone), Shown(operation));
+            findings.Add("came back", $"The lease {operation.Key} was gone at {gone.Returned}, and is there again.", Labeled(gone), Labeled(operation));
         }
     }
 
     private static long Number(HistoryOperation operation) => operation.Completion!.Value.GetInt64();
 
-    private static (HistoryOperation Operation, string Label) Shown(HistoryOperation operation) =>
+    private static (HistoryOperation Operation, string Label) Labeled(HistoryOperation operation) =>
         (operation, operation.Outcome == HistoryOutcome.Ok && operation.Function is "renew" or "look" ? $"{operation.Function} -> {Number(operation)}" : operation.Function);
 
     private sealed class State
@@ -133,12 +133,12 @@ internal sealed class LeaseModel : IModel
 
         public HistoryOperation? GoneBy { get; set; }
 
-        public bool MayEnd { get; set; }
+        public bool MayBeRevoked { get; set; }
 
         /// <summary>
         /// True once a response has shown that the lease exists. Only then does its absence mean that it ended.
         /// </summary>
-        public bool WasThere { get; set; }
+        public bool HasExisted { get; set; }
 
         public void Extend(HistoryOperation by)
         {

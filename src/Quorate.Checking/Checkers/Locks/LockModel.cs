@@ -90,14 +90,14 @@ internal sealed class LockModel : IModel
         Hold? longestOther = null;
         foreach (Hold hold in holds)
         {
-            Hold? rival = longest?.Acquire.Process == hold.Acquire.Process ? longestOther : longest;
-            if (rival is not null && rival.Until > hold.From)
+            Hold? other = longest?.Acquire.Process == hold.Acquire.Process ? longestOther : longest;
+            if (other is not null && other.Until > hold.From)
             {
                 findings.Add(
                     "two holders",
-                    $"Two clients held the lock {key} at {hold.From}: one certainly from {rival.From} {Until(rival)}, the other from {hold.From} {Until(hold)}.",
-                    Shown(rival.Acquire),
-                    Shown(hold.Acquire));
+                    $"Two clients held the lock {key} at {hold.From}: one certainly from {other.From} {Until(other)}, the other from {hold.From} {Until(hold)}.",
+                    Labeled(other.Acquire),
+                    Labeled(hold.Acquire));
             }
 
             if (longest is null || hold.Until > longest.Until)
@@ -111,24 +111,24 @@ internal sealed class LockModel : IModel
 
     private static void CheckTokens(string key, List<HistoryOperation> operations, Findings findings)
     {
-        (HistoryOperation Operation, long Token)[] given =
+        (HistoryOperation Operation, long Token)[] issued =
         [
             .. operations.Where(o => o.Function == "acquire" && o.Outcome == HistoryOutcome.Ok)
                 .Select(o => (o, Token: new JsonMembers(o.Completion!.Line, o.Completion.Json).Number("token", -1))).Where(g => g.Token >= 0),
         ];
-        foreach (IGrouping<long, (HistoryOperation Operation, long Token)> same in given.GroupBy(g => g.Token).Where(g => g.Count() > 1))
+        foreach (IGrouping<long, (HistoryOperation Operation, long Token)> same in issued.GroupBy(g => g.Token).Where(g => g.Count() > 1))
         {
             findings.Add(
                 "token given twice",
                 $"Two acquires of the lock {key} were given the token {same.Key}; a resource cannot tell their holders apart.",
-                [.. same.Take(2).Select(g => Shown(g.Operation))]);
+                [.. same.Take(2).Select(g => Labeled(g.Operation))]);
         }
 
-        CheckRising(given, isStrict: true, findings, "token goes back", (earlier, later) =>
+        CheckIncreasing(issued, isStrict: true, findings, "token goes back", (earlier, later) =>
             $"The lock {key} was given with token {earlier}, and later with token {later}; a later holder has a greater token.");
     }
 
-    private static void CheckUses(string key, List<HistoryOperation> operations, Findings findings) => CheckRising(
+    private static void CheckUses(string key, List<HistoryOperation> operations, Findings findings) => CheckIncreasing(
         [
             .. operations.Where(o => o.Function == "use" && o.Outcome == HistoryOutcome.Ok)
                 .Select(o => (o, new JsonMembers(o.Invoke.Line, o.Invoke.Json).Number("token"))),
@@ -140,29 +140,29 @@ internal sealed class LockModel : IModel
 
     // An operation that starts after another has completed must have a higher token, or at least an equal one if not
     // strict.
-    private static void CheckRising(
+    private static void CheckIncreasing(
         (HistoryOperation Operation, long Token)[] tokens, bool isStrict, Findings findings, string rule, Func<long, long, string> sentence)
     {
-        (HistoryOperation Operation, long Token)[] byAnswer = [.. tokens.OrderBy(t => t.Operation.Returned)];
+        (HistoryOperation Operation, long Token)[] byReturn = [.. tokens.OrderBy(t => t.Operation.Returned)];
         (HistoryOperation? Operation, long Token) greatest = (null, -1);
         int next = 0;
         foreach ((HistoryOperation operation, long token) in tokens.OrderBy(t => t.Operation.Invoked))
         {
-            for (; byAnswer[next].Operation.Returned < operation.Invoked; next++)
+            for (; byReturn[next].Operation.Returned < operation.Invoked; next++)
             {
-                if (byAnswer[next].Token > greatest.Token) { greatest = byAnswer[next]; }
+                if (byReturn[next].Token > greatest.Token) { greatest = byReturn[next]; }
             }
 
             if (greatest.Operation is { } earlier && (token < greatest.Token || (isStrict && token == greatest.Token)))
             {
-                findings.Add(rule, sentence(greatest.Token, token), Shown(earlier), Shown(operation));
+                findings.Add(rule, sentence(greatest.Token, token), Labeled(earlier), Labeled(operation));
             }
         }
     }
 
     private static string Until(Hold hold) => hold.Until == long.MaxValue ? "on" : string.Create(CultureInfo.InvariantCulture, $"until {hold.Until}");
 
-    private static (HistoryOperation Operation, string Label) Shown(HistoryOperation operation)
+    private static (HistoryOperation Operation, string Label) Labeled(HistoryOperation operation)
     {
         HistoryEvent tokenLine = operation.Function == "use" ? operation.Invoke : operation.Completion!;
         var members = new JsonMembers(tokenLine.Line, tokenLine.Json);

@@ -8,10 +8,10 @@ namespace Quorate.Checking.Checkers;
 /// <param name="Generation">The generation of the group.</param>
 /// <param name="By">The member's id.</param>
 /// <param name="Offset">The committed offset that the member fetched, where it starts to read.</param>
-/// <param name="Asked">
+/// <param name="FetchedAt">
 /// The time at which it requested that offset. The response need not reflect a commit that completed later.
 /// </param>
-internal sealed record LogMember(HistoryOperation Operation, long Generation, string By, long Offset, long Asked);
+internal sealed record LogMember(HistoryOperation Operation, long Generation, string By, long Offset, long FetchedAt);
 
 /// <summary>
 /// An offset commit by a group member. The history records it under a different process number than the member's polls.
@@ -36,11 +36,11 @@ internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Fin
         {
             CheckOwners(partition);
             CheckGenerations(partition);
-            foreach (LogMember member in partition.Members) { CheckBegin(partition, member); }
-            CheckGiven(partition);
+            foreach (LogMember member in partition.Members) { CheckStartOffset(partition, member); }
+            CheckNoneSkipped(partition);
         }
 
-        CheckWork();
+        CheckOutputs();
     }
 
     private void CheckOwners(LogPartition partition)
@@ -50,7 +50,7 @@ internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Fin
             LogMember first = generation.First();
             if (generation.FirstOrDefault(member => member.By != first.By) is not { } other) { continue; }
             findings.Add(
-                "two owners", $"In generation {generation.Key} the partition {partition.Name} belonged to {first.By} and to {other.By}.", LogPartition.Shown(first.Operation), LogPartition.Shown(other.Operation));
+                "two owners", $"In generation {generation.Key} the partition {partition.Name} belonged to {first.By} and to {other.By}.", LogPartition.Labeled(first.Operation), LogPartition.Labeled(other.Operation));
         }
     }
 
@@ -68,71 +68,71 @@ internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Fin
             if (newer is null) { continue; }
             findings.Add(
                 "commit of an old generation", $"The group was in generation {newer.Generation}, and took offset {commit.Offset} of {partition.Name} from a member of generation {commit.Generation}.",
-                LogPartition.Shown(newer.Operation), LogPartition.Shown(commit.Operation));
+                LogPartition.Labeled(newer.Operation), LogPartition.Labeled(commit.Operation));
         }
     }
 
     // A member must start at an offset that was committed, and not before the last acknowledged commit that precedes
     // its assignment. The exception is a commit of unknown outcome, which may take effect late and lower the offset. It
     // cannot do so after another member's commit in a later generation.
-    private void CheckBegin(LogPartition partition, LogMember member)
+    private void CheckStartOffset(LogPartition partition, LogMember member)
     {
         LogCommit? last = partition.Commits
             .Where(commit => commit.Operation.Outcome == HistoryOutcome.Ok
-                && (commit.Generation < member.Generation || (commit.Generation == member.Generation && commit.Operation.Returned < member.Asked)))
+                && (commit.Generation < member.Generation || (commit.Generation == member.Generation && commit.Operation.Returned < member.FetchedAt)))
             .MaxBy(static commit => (commit.Generation, commit.Operation.Invoked));
-        LogCommit[] told = [.. partition.Commits.Where(commit => commit.Offset == member.Offset && commit.Operation.Outcome != HistoryOutcome.Failed)];
-        if (last is not null && member.Offset < last.Offset && !told.Any(commit => commit.Operation.IsUnknown
+        LogCommit[] matching = [.. partition.Commits.Where(commit => commit.Offset == member.Offset && commit.Operation.Outcome != HistoryOutcome.Failed)];
+        if (last is not null && member.Offset < last.Offset && !matching.Any(commit => commit.Operation.IsUnknown
             && (commit.Generation >= last.Generation || (commit.By is not null && commit.By == last.By))))
         {
             findings.Add(
                 "commit lost", $"The group was at offset {last.Offset} of {partition.Name}, and a later member began at offset {member.Offset}.",
-                LogPartition.Shown(last.Operation), LogPartition.Shown(member.Operation));
+                LogPartition.Labeled(last.Operation), LogPartition.Labeled(member.Operation));
         }
-        else if (member.Offset > 0 && told.Length == 0)
+        else if (member.Offset > 0 && matching.Length == 0)
         {
             findings.Add(
                 "invented commit",
                 $"A member began at offset {member.Offset} of {partition.Name}, which no member had committed.",
-                LogPartition.Shown(member.Operation));
+                LogPartition.Labeled(member.Operation));
         }
     }
 
-    private void CheckGiven(LogPartition partition)
+    private void CheckNoneSkipped(LogPartition partition)
     {
         LogMember furthest = partition.Members.MaxBy(static member => member.Offset)!;
-        HashSet<long> given = partition.Given;
-        (long offset, string value, HistoryOperation by) = partition.Known.FirstOrDefault(record => record.Offset < furthest.Offset && !given.Contains(record.Offset));
+        HashSet<long> polled = partition.PolledOffsets;
+        (long offset, string value, HistoryOperation by) = partition.Known.FirstOrDefault(record => record.Offset < furthest.Offset && !polled.Contains(record.Offset));
         if (by is null) { return; }
         findings.Add(
             "record passed by", $"The group is at offset {furthest.Offset} of {partition.Name}, and none of its members was given {value} at offset {offset}.",
-            LogPartition.Shown(by), LogPartition.Shown(furthest.Operation));
+            LogPartition.Labeled(by), LogPartition.Labeled(furthest.Operation));
     }
 
-    private void CheckWork()
+    private void CheckOutputs()
     {
-        var done = new Dictionary<string, HistoryOperation>(); // Keyed by the input record.
-        bool isAny = false;
+        var outputs = new Dictionary<string, HistoryOperation>(); // Keyed by the input record.
+        bool hasOutputs = false;
         foreach (LogPartition partition in partitions)
         {
-            isAny |= partition.Sends.Values.Any(static send => OriginOf(send) is not null);
+            hasOutputs |= partition.Sends.Values.Any(static send => OriginOf(send) is not null);
             foreach ((_, string value, _) in partition.Known)
             {
                 HistoryOperation send = partition.Sends[value];
-                if (OriginOf(send) is not { } origin || done.TryAdd(origin, send)) { continue; }
-                findings.Add("work done twice", $"{Values.TextOf(done[origin].Invoke.Value)} and {value} are both there, and were both written for {origin}.", LogPartition.Shown(done[origin]), LogPartition.Shown(send));
+                if (OriginOf(send) is not { } origin || outputs.TryAdd(origin, send)) { continue; }
+                findings.Add("work done twice", $"{Values.TextOf(outputs[origin].Invoke.Value)} and {value} are both there, and were both written for {origin}.", LogPartition.Labeled(outputs[origin]), LogPartition.Labeled(send));
             }
         }
 
-        if (!isAny) { return; }
+        if (!hasOutputs) { return; }
         foreach (LogPartition partition in partitions.Where(static partition => partition.Members.Count > 0))
         {
             LogMember furthest = partition.Members.MaxBy(static member => member.Offset)!;
-            (long offset, string value, HistoryOperation by) = partition.Known.FirstOrDefault(record => record.Offset < furthest.Offset && !done.ContainsKey(record.Value));
+            (long offset, string value, HistoryOperation by) = partition.Known.FirstOrDefault(record => record.Offset < furthest.Offset && !outputs.ContainsKey(record.Value));
             if (by is null) { continue; }
             findings.Add(
                 "work lost", $"The group is at offset {furthest.Offset} of {partition.Name}, and what was written for {value} at offset {offset} is not there.",
-                LogPartition.Shown(by), LogPartition.Shown(furthest.Operation));
+                LogPartition.Labeled(by), LogPartition.Labeled(furthest.Operation));
         }
     }
 

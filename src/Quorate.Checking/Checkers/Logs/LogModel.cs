@@ -62,7 +62,7 @@ internal sealed class LogPartition(string name, Findings findings)
     public IEnumerable<(long Offset, string Value, HistoryOperation By)> Known => _records.Select(static record => (record.Key, record.Value.Value, record.Value.By));
 
     /// <summary>The offsets that polls returned.</summary>
-    public HashSet<long> Given => [.. _reads.Where(static read => read.Operation.Function == "poll").SelectMany(static read => read.Records.Select(static record => record.Offset))];
+    public HashSet<long> PolledOffsets => [.. _reads.Where(static read => read.Operation.Function == "poll").SelectMany(static read => read.Records.Select(static record => record.Offset))];
 
     /// <summary>The assignments of this partition to group members.</summary>
     public List<LogMember> Members { get; } = [];
@@ -102,12 +102,12 @@ internal sealed class LogPartition(string name, Findings findings)
     /// <summary>Adds the next operation. The operations of each process must be in request order.</summary>
     public void Take(HistoryOperation operation)
     {
-        var asked = new JsonMembers(operation.Invoke.Line, operation.Invoke.Json);
+        var request = new JsonMembers(operation.Invoke.Line, operation.Invoke.Json);
         switch (operation.Function)
         {
             case "send":
-                string value = Values.TextOf(operation.Invoke.Value) ?? throw asked.Bad("send has no \"value\"; it is the record");
-                if (!_sends.TryAdd(value, operation)) { throw asked.Bad($"{value} is sent a second time; give every record a value of its own"); }
+                string value = Values.TextOf(operation.Invoke.Value) ?? throw request.Bad("send has no \"value\"; it is the record");
+                if (!_sends.TryAdd(value, operation)) { throw request.Bad($"{value} is sent a second time; give every record a value of its own"); }
                 if (operation.Outcome == HistoryOutcome.Ok)
                 {
                     _acknowledged.Add((operation, new JsonMembers(operation.Completion!.Line, operation.Completion.Json).Number("offset"), value));
@@ -119,32 +119,32 @@ internal sealed class LogPartition(string name, Findings findings)
                 break;
             case "assign":
                 if (operation.Outcome != HistoryOutcome.Ok) { break; }
-                _reads.Add(new LogRead(operation, [], asked.Has("offset") ? asked.Number("offset") : null));
-                if (!asked.Has("generation")) { break; }
+                _reads.Add(new LogRead(operation, [], request.Has("offset") ? request.Number("offset") : null));
+                if (!request.Has("generation")) { break; }
                 Members.Add(new LogMember(
-                    operation, asked.Number("generation"), asked.Text("by"), asked.Number("offset"),
-                    asked.Has("asked") ? asked.Number("asked") : operation.Invoked));
+                    operation, request.Number("generation"), request.Text("by"), request.Number("offset"),
+                    request.Has("asked") ? request.Number("asked") : operation.Invoked));
                 break;
             case "commit":
-                long offset = operation.Invoke.Value is { ValueKind: JsonValueKind.Number } told && told.TryGetInt64(out long number) ? number : throw asked.Bad("commit has no \"value\"; it is the next offset to be read");
-                string? by = asked.Has("by") ? asked.Text("by") : null;
-                Commits.Add(new LogCommit(operation, asked.Number("generation"), offset, by));
+                long offset = operation.Invoke.Value is { ValueKind: JsonValueKind.Number } told && told.TryGetInt64(out long number) ? number : throw request.Bad("commit has no \"value\"; it is the next offset to be read");
+                string? by = request.Has("by") ? request.Text("by") : null;
+                Commits.Add(new LogCommit(operation, request.Number("generation"), offset, by));
                 break;
             default:
-                throw asked.Bad($"the log model knows send, poll, drain, assign and commit, and this is \"{operation.Function}\"");
+                throw request.Bad($"the log model knows send, poll, drain, assign and commit, and this is \"{operation.Function}\"");
         }
     }
 
     /// <summary>Compares what was read with what was sent.</summary>
     public void Check()
     {
-        foreach ((HistoryOperation operation, long offset, string value) in _acknowledged) { Place(offset, value, operation); }
+        foreach ((HistoryOperation operation, long offset, string value) in _acknowledged) { AddRecord(offset, value, operation); }
         foreach (LogRead read in _reads)
         {
             foreach ((long offset, string value) in read.Records)
             {
                 CheckSent(read.Operation, value);
-                Place(offset, value, read.Operation);
+                AddRecord(offset, value, read.Operation);
             }
         }
 
@@ -155,15 +155,15 @@ internal sealed class LogPartition(string name, Findings findings)
         CheckConsumers();
     }
 
-    private void Place(long offset, string value, HistoryOperation by)
+    private void AddRecord(long offset, string value, HistoryOperation by)
     {
         if (!_records.TryAdd(offset, (value, by)) && _records[offset].Value != value)
         {
             findings.Add(
                 "two values at one offset",
                 $"Offset {offset} of the log {name} was {_records[offset].Value} for one client and {value} for another.",
-                Shown(_records[offset].By),
-                Shown(by));
+                Labeled(_records[offset].By),
+                Labeled(by));
         }
 
         if (!_offsets.TryAdd(value, (offset, by)) && _offsets[value].Offset != offset)
@@ -171,8 +171,8 @@ internal sealed class LogPartition(string name, Findings findings)
             findings.Add(
                 "doubled record",
                 $"{value} was sent once to the log {name}, and stands at offset {_offsets[value].Offset} and at offset {offset}.",
-                Shown(_offsets[value].By),
-                Shown(by));
+                Labeled(_offsets[value].By),
+                Labeled(by));
         }
     }
 
@@ -181,30 +181,30 @@ internal sealed class LogPartition(string name, Findings findings)
         if (!_sends.TryGetValue(value, out HistoryOperation? send))
         {
             findings.Add(
-                "invented record", $"{value} was read from the log {name}, but no client sent it.", Shown(read));
+                "invented record", $"{value} was read from the log {name}, but no client sent it.", Labeled(read));
         }
         else if (send.Outcome == HistoryOutcome.Failed)
         {
-            findings.Add("refused record", $"{value} was read from the log {name}, and its send was refused as without effect.", Shown(send), Shown(read));
+            findings.Add("refused record", $"{value} was read from the log {name}, and its send was refused as without effect.", Labeled(send), Labeled(read));
         }
         else if (send.Invoked > read.Returned)
         {
-            findings.Add("record of the future", $"{value} was read from the log {name} before it was sent.", Shown(read), Shown(send));
+            findings.Add("record of the future", $"{value} was read from the log {name} before it was sent.", Labeled(read), Labeled(send));
         }
     }
 
     // A record that is sent after another was acknowledged must have a higher offset.
     private void CheckSendOrder()
     {
-        (HistoryOperation Operation, long Offset, string Value)[] byAnswer = [.. _acknowledged.OrderBy(a => a.Operation.Returned)];
+        (HistoryOperation Operation, long Offset, string Value)[] byReturn = [.. _acknowledged.OrderBy(a => a.Operation.Returned)];
         (HistoryOperation? Operation, long Offset, string Value) highest = (null, -1, "");
         int next = 0;
         foreach ((string value, (long offset, _)) in _offsets.OrderBy(o => _sends[o.Key].Invoked))
         {
             HistoryOperation send = _sends[value];
-            for (; next < byAnswer.Length && byAnswer[next].Operation.Returned < send.Invoked; next++)
+            for (; next < byReturn.Length && byReturn[next].Operation.Returned < send.Invoked; next++)
             {
-                if (byAnswer[next].Offset > highest.Offset) { highest = byAnswer[next]; }
+                if (byReturn[next].Offset > highest.Offset) { highest = byReturn[next]; }
             }
 
             if (highest.Operation is { } earlier && offset < highest.Offset)
@@ -212,8 +212,8 @@ internal sealed class LogPartition(string name, Findings findings)
                 findings.Add(
                     "records reordered",
                     $"{value} was sent to the log {name} after {highest.Value} had been acknowledged, and stands before it, at offset {offset} and {highest.Offset}.",
-                    Shown(earlier),
-                    Shown(send));
+                    Labeled(earlier),
+                    Labeled(send));
             }
         }
     }
@@ -225,17 +225,17 @@ internal sealed class LogPartition(string name, Findings findings)
         foreach ((long offset, (string value, _)) in _records)
         {
             HistoryOperation send = _sends[value];
-            var asked = new JsonMembers(send.Invoke.Line, send.Invoke.Json);
-            if (!asked.Has("by")) { continue; }
+            var request = new JsonMembers(send.Invoke.Line, send.Invoke.Json);
+            if (!request.Has("by")) { continue; }
             string by = Values.TextOf(send.Invoke.Member("by"))!;
-            long number = asked.Number("number");
+            long number = request.Number("number");
             if (last.TryGetValue(by, out (long Number, string Value) before) && number < before.Number)
             {
                 findings.Add(
                     "producer's order lost",
                     $"Producer {by} sent {value} to the log {name} before {before.Value}, and it stands behind it, at offset {offset}.",
-                    Shown(send),
-                    Shown(_sends[before.Value]));
+                    Labeled(send),
+                    Labeled(_sends[before.Value]));
             }
 
             last[by] = (number, value);
@@ -254,8 +254,8 @@ internal sealed class LogPartition(string name, Findings findings)
                     findings.Add(
                         "lost record",
                         $"{value} was acknowledged at offset {offset} of the log {name}, and a later read of the whole log does not show it.",
-                        Shown(send),
-                        Shown(drain.Operation));
+                        Labeled(send),
+                        Labeled(drain.Operation));
                 }
             }
         }
@@ -307,10 +307,10 @@ internal sealed class LogPartition(string name, Findings findings)
         findings.Add(
             by.Function == "send" ? "lost record" : "skipped record",
             $"A consumer of the log {name} went from offset {previous} to {offset}, past {skipped} at offset {known[next]}.",
-            [Shown(by), .. Steps()]);
+            [Labeled(by), .. Steps()]);
         return false;
 
-        (HistoryOperation, string)[] Steps() => before is null ? [Shown(read)] : [Shown(before), Shown(read)];
+        (HistoryOperation, string)[] Steps() => before is null ? [Labeled(read)] : [Labeled(before), Labeled(read)];
     }
 
     private static (long Offset, string Value)[] Records(HistoryEvent answer)
@@ -327,7 +327,7 @@ internal sealed class LogPartition(string name, Findings findings)
     }
 
     /// <summary>Returns an operation with its label for diagrams.</summary>
-    public static (HistoryOperation Operation, string Label) Shown(HistoryOperation operation) => (operation, operation.Function switch
+    public static (HistoryOperation Operation, string Label) Labeled(HistoryOperation operation) => (operation, operation.Function switch
     {
         "send" when operation.Outcome == HistoryOutcome.Ok =>
             $"send {Values.TextOf(operation.Invoke.Value)}: offset {operation.Completion!.Member("offset").GetRawText()}",

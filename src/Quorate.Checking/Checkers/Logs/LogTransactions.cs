@@ -15,9 +15,9 @@ internal static class LogTransactions
     {
         ImmutableArray<Part> parts = [.. partitions.SelectMany(static partition =>
         {
-            Dictionary<string, HistoryOperation> told = partition.FirstConfirmations();
+            Dictionary<string, HistoryOperation> confirmations = partition.FirstConfirmations();
             return partition.Sends.Where(static send => Values.TextOf(send.Value.Invoke.Member("txn")) is not null)
-                .Select(send => new Part(partition, send.Key, send.Value, told.GetValueOrDefault(send.Key)));
+                .Select(send => new Part(partition, send.Key, send.Value, confirmations.GetValueOrDefault(send.Key)));
         })];
         var drains = partitions.ToDictionary(static partition => partition, static partition => partition.Drains.ToArray());
         foreach (IGrouping<string, Part> transaction in parts.GroupBy(static part => Values.TextOf(part.Send.Invoke.Member("txn"))!))
@@ -30,9 +30,9 @@ internal static class LogTransactions
                 findings.Add(
                     "torn transaction",
                     $"{first.Value} in the log {first.Partition.Name} and {part.Value} in the log {part.Partition.Name} are of one transaction, and only the first is there.",
-                    LogPartition.Shown(first.Confirmation!),
-                    LogPartition.Shown(part.Send),
-                    LogPartition.Shown(drain));
+                    LogPartition.Labeled(first.Confirmation!),
+                    LogPartition.Labeled(part.Send),
+                    LogPartition.Labeled(drain));
             }
         }
     }

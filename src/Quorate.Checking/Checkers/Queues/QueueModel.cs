@@ -85,7 +85,7 @@ internal sealed class OneQueue(string name, Findings findings)
         foreach ((HistoryOperation pop, string? value) in _pops)
         {
             if (value is null || Find(value, pop) is not { } element) { continue; }
-            if (element.Pop is { } first) { findings.Add("popped twice", $"{value} was pushed once to the queue {name}, and popped twice.", Shown(element.Push), Shown(first), Shown(pop)); }
+            if (element.Pop is { } first) { findings.Add("popped twice", $"{value} was pushed once to the queue {name}, and popped twice.", Labeled(element.Push), Labeled(first), Labeled(pop)); }
             element.Pop = pop;
             element.SeenBy(pop);
         }
@@ -95,7 +95,7 @@ internal sealed class OneQueue(string name, Findings findings)
             foreach (string value in values)
             {
                 if (Find(value, rest) is not { } element) { continue; }
-                if (element.Pop?.Returned < rest.Invoked) { findings.Add("came back", $"{value} was popped from the queue {name}, and is in it again.", Shown(element.Pop!), Shown(rest)); }
+                if (element.Pop?.Returned < rest.Invoked) { findings.Add("came back", $"{value} was popped from the queue {name}, and is in it again.", Labeled(element.Pop!), Labeled(rest)); }
                 element.SeenBy(rest);
             }
         }
@@ -104,7 +104,7 @@ internal sealed class OneQueue(string name, Findings findings)
         long firstUnknown = _unknown.Count == 0 ? long.MaxValue : _unknown.Min(static pop => pop.Invoked);
         foreach (Element element in _elements.Values.Where(static element => element.Pop is null)) { element.StaysUntil(firstUnknown); }
         foreach ((HistoryOperation rest, string[] values) in _rests) { CheckRest(rest, values); }
-        CheckTurns();
+        CheckFifoOrder();
         CheckEmpty();
     }
 
@@ -114,27 +114,27 @@ internal sealed class OneQueue(string name, Findings findings)
         string why = element is null ? "no client pushed it"
             : element.Push.Outcome == HistoryOutcome.Failed ? "its push was reported to have had no effect"
             : "it was pushed only later";
-        findings.Add("invented element", $"{value} came out of the queue {name}, and {why}.", element is null ? [Shown(seenBy)] : [Shown(element.Push), Shown(seenBy)]);
+        findings.Add("invented element", $"{value} came out of the queue {name}, and {why}.", element is null ? [Labeled(seenBy)] : [Labeled(element.Push), Labeled(seenBy)]);
         return null;
     }
 
     private void CheckRest(HistoryOperation rest, string[] values)
     {
-        HashSet<string> there = [.. values];
-        if (there.Count < values.Length) { findings.Add("doubled element", $"An element is in the queue {name} twice.", Shown(rest)); }
+        HashSet<string> present = [.. values];
+        if (present.Count < values.Length) { findings.Add("doubled element", $"An element is in the queue {name} twice.", Labeled(rest)); }
         Element[] missing =
         [
             .. _elements.Values.Where(element =>
-                element.Push.Outcome == HistoryOutcome.Ok && element.Push.Returned < rest.Invoked && !there.Contains(element.Value) && !(element.Pop?.Invoked <= rest.Returned)),
+                element.Push.Outcome == HistoryOutcome.Ok && element.Push.Returned < rest.Invoked && !present.Contains(element.Value) && !(element.Pop?.Invoked <= rest.Returned)),
         ];
-        int excused = _unknown.Count(pop => pop.Invoked <= rest.Returned);
-        if (missing.Length > excused)
+        int unknownPops = _unknown.Count(pop => pop.Invoked <= rest.Returned);
+        if (missing.Length > unknownPops)
         {
             findings.Add(
                 "lost element",
-                $"{Values.List([.. missing.Select(static element => element.Value)])}: pushed to the queue {name}, not in it and never popped; pops of unknown outcome explain {excused} of {missing.Length}.",
-                Shown(missing[0].Push),
-                Shown(rest));
+                $"{Values.List([.. missing.Select(static element => element.Value)])}: pushed to the queue {name}, not in it and never popped; pops of unknown outcome explain {unknownPops} of {missing.Length}.",
+                Labeled(missing[0].Push),
+                Labeled(rest));
         }
 
         Element? latest = null; // Of the elements in front, the one whose push started last.
@@ -143,7 +143,7 @@ internal sealed class OneQueue(string name, Findings findings)
             if (!_elements.TryGetValue(value, out Element? element)) { continue; }
             if (latest is not null && element.PushedBy < latest.Push.Invoked)
             {
-                findings.Add("out of order", $"{element.Value} was in the queue {name} before {latest.Value} was pushed, and stands behind it.", Shown(element.Push), Shown(latest.Push), Shown(rest));
+                findings.Add("out of order", $"{element.Value} was in the queue {name} before {latest.Value} was pushed, and stands behind it.", Labeled(element.Push), Labeled(latest.Push), Labeled(rest));
             }
 
             if (latest is null || element.Push.Invoked > latest.Push.Invoked) { latest = element; }
@@ -151,7 +151,7 @@ internal sealed class OneQueue(string name, Findings findings)
     }
 
     // When an element is popped, all elements that were pushed before it must be gone.
-    private void CheckTurns()
+    private void CheckFifoOrder()
     {
         Element[] byPush = [.. _elements.Values.OrderBy(static element => element.PushedBy)];
         Element? longest = null; // Of the earlier elements, the one that certainly stayed longest.
@@ -160,14 +160,14 @@ internal sealed class OneQueue(string name, Findings findings)
         {
             for (; byPush[next].PushedBy < element.Push.Invoked; next++)
             {
-                if (longest is null || byPush[next].ThereUntil > longest.ThereUntil) { longest = byPush[next]; }
+                if (longest is null || byPush[next].PresentUntil > longest.PresentUntil) { longest = byPush[next]; }
             }
 
-            if (longest?.ThereUntil > element.Pop!.Returned)
+            if (longest?.PresentUntil > element.Pop!.Returned)
             {
                 findings.Add(
                     "overtaken", $"{element.Value} was popped from the queue {name} while {longest.Value}, which had been pushed before it, was still there.",
-                    Shown(longest.Push), Shown(element.Push), Shown(element.Pop));
+                    Labeled(longest.Push), Labeled(element.Push), Labeled(element.Pop));
             }
         }
     }
@@ -175,7 +175,7 @@ internal sealed class OneQueue(string name, Findings findings)
     // An empty pop needs an instant at which no element was certainly in the queue.
     private void CheckEmpty()
     {
-        Element[] certain = [.. _elements.Values.Where(static element => element.PushedBy < element.ThereUntil).OrderBy(static element => element.PushedBy)];
+        Element[] certain = [.. _elements.Values.Where(static element => element.PushedBy < element.PresentUntil).OrderBy(static element => element.PushedBy)];
         foreach ((HistoryOperation pop, string? value) in _pops)
         {
             if (value is not null) { continue; }
@@ -184,15 +184,15 @@ internal sealed class OneQueue(string name, Findings findings)
             foreach (Element element in certain)
             {
                 if (element.PushedBy >= moment || moment > pop.Returned) { break; }
-                if (element.ThereUntil <= moment) { continue; }
-                (moment, first) = (element.ThereUntil, first ?? element);
+                if (element.PresentUntil <= moment) { continue; }
+                (moment, first) = (element.PresentUntil, first ?? element);
             }
 
-            if (moment > pop.Returned) { findings.Add("missed element", $"A pop found nothing in the queue {name}, in which {first!.Value} was all the time, or others after it.", Shown(first.Push), Shown(pop)); }
+            if (moment > pop.Returned) { findings.Add("missed element", $"A pop found nothing in the queue {name}, in which {first!.Value} was all the time, or others after it.", Labeled(first.Push), Labeled(pop)); }
         }
     }
 
-    private static (HistoryOperation Operation, string Label) Shown(HistoryOperation operation) => (operation, operation.Function switch
+    private static (HistoryOperation Operation, string Label) Labeled(HistoryOperation operation) => (operation, operation.Function switch
     {
         "push" => $"push {Values.TextOf(operation.Invoke.Value)}",
         "pop" => $"pop -> {Values.TextOf(operation.Completion!.Value) ?? Values.None}",
@@ -213,17 +213,17 @@ internal sealed class OneQueue(string name, Findings findings)
         public long PushedBy { get; private set; } = push.Outcome == HistoryOutcome.Ok ? push.Returned : long.MaxValue;
 
         /// <summary>The time before which the element was certainly not removed.</summary>
-        public long ThereUntil { get; private set; } = long.MinValue;
+        public long PresentUntil { get; private set; } = long.MinValue;
 
         /// <summary>
         /// Records that only a pop of unknown outcome can have removed the element, and not before this time.
         /// </summary>
-        public void StaysUntil(long time) => ThereUntil = Math.Max(ThereUntil, time);
+        public void StaysUntil(long time) => PresentUntil = Math.Max(PresentUntil, time);
 
         public void SeenBy(HistoryOperation operation)
         {
             PushedBy = Math.Min(PushedBy, operation.Returned);
-            ThereUntil = Math.Max(ThereUntil, operation.Invoked);
+            PresentUntil = Math.Max(PresentUntil, operation.Invoked);
         }
     }
 }

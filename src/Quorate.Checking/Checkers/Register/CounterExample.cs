@@ -24,18 +24,18 @@ internal sealed class CounterExample
 
     private IReadOnlyList<RegisterOperation> Run(IReadOnlyList<RegisterOperation> failing, long? stuckAt)
     {
-        IReadOnlyList<RegisterOperation> left = stuckAt is { } end ? ShortestSuffix(Prefix(failing, end)) : ShortestPrefix(failing);
+        IReadOnlyList<RegisterOperation> remaining = stuckAt is { } end ? ShortestSuffix(Prefix(failing, end)) : ShortestPrefix(failing);
         int before;
         do
         {
-            before = left.Count;
-            left = Without(left, Observations(left));
-            left = Relaxed(left);
-            left = Without(left, Blocks(left));
+            before = remaining.Count;
+            remaining = Without(remaining, Observations(remaining));
+            remaining = Relaxed(remaining);
+            remaining = Without(remaining, Blocks(remaining));
         }
-        while (left.Count < before);
+        while (remaining.Count < before);
 
-        return left;
+        return remaining;
     }
 
     private bool Fails(IReadOnlyList<RegisterOperation> operations)
@@ -64,7 +64,7 @@ internal sealed class CounterExample
     }
 
     private static RegisterOperation[] Prefix(IReadOnlyList<RegisterOperation> operations, long end) =>
-        [.. operations.Where(o => o.Invoked <= end && (o.Returned <= end || o.Sets)).Select(o => o.Returned <= end ? o : Open(o))];
+        [.. operations.Where(o => o.Invoked <= end && (o.Returned <= end || o.Sets)).Select(o => o.Returned <= end ? o : WithUnknownOutcome(o))];
 
     // A search fails at the end of its input, so try the last few operations first, and then double their number.
     private IReadOnlyList<RegisterOperation> ShortestSuffix(RegisterOperation[] failing)
@@ -85,7 +85,7 @@ internal sealed class CounterExample
     private static List<RegisterOperation> Suffix(RegisterOperation[] operations, long start)
     {
         var suffix = operations
-            .Where(o => o.Invoked >= start || (o.Returned >= start && o.Sets)).Select(o => o.Invoked >= start ? o : Open(o)).ToList();
+            .Where(o => o.Invoked >= start || (o.Returned >= start && o.Sets)).Select(o => o.Invoked >= start ? o : WithUnknownOutcome(o)).ToList();
         var before = new SortedDictionary<int, HistoryOperation?> { [RegisterOperation.Nothing] = null, [int.MaxValue] = null };
         foreach (RegisterOperation o in operations.Where(o => o.Sets && o.Invoked < start).OrderBy(o => o.Invoked)) { before[o.Value] = o.Source; }
         HashSet<int> wanted = [int.MaxValue, .. suffix.Where(o => o.Kind != RegisterKind.Write).Select(o => o.Seen)];
@@ -100,23 +100,23 @@ internal sealed class CounterExample
         return suffix;
     }
 
-    private static RegisterOperation Open(RegisterOperation o) =>
+    private static RegisterOperation WithUnknownOutcome(RegisterOperation o) =>
         o with { Returned = long.MaxValue, Kind = o.Kind == RegisterKind.Write ? o.Kind : RegisterKind.Attempt };
 
     // Weakens a successful compare-and-set (a swap) to an unconditional write, so that the operations before it can be
     // removed.
     private IReadOnlyList<RegisterOperation> Relaxed(IReadOnlyList<RegisterOperation> operations)
     {
-        IReadOnlyList<RegisterOperation> left = operations;
-        for (int i = 0; i < left.Count; i++)
+        IReadOnlyList<RegisterOperation> remaining = operations;
+        for (int i = 0; i < remaining.Count; i++)
         {
-            if (left[i].Kind != RegisterKind.Swap) { continue; }
+            if (remaining[i].Kind != RegisterKind.Swap) { continue; }
             int at = i;
-            RegisterOperation[] relaxed = [.. left.Select((o, k) => k == at ? o with { Kind = RegisterKind.Write, Seen = RegisterOperation.Nothing } : o)];
-            if (Fails(relaxed)) { left = relaxed; }
+            RegisterOperation[] relaxed = [.. remaining.Select((o, k) => k == at ? o with { Kind = RegisterKind.Write, Seen = RegisterOperation.Nothing } : o)];
+            if (Fails(relaxed)) { remaining = relaxed; }
         }
 
-        return left;
+        return remaining;
     }
 
     private static List<HashSet<RegisterOperation>> Observations(IReadOnlyList<RegisterOperation> operations) =>
@@ -168,17 +168,17 @@ internal sealed class CounterExample
     // Removes chunks of decreasing size, as in delta debugging: halves, then quarters, down to single items.
     private IReadOnlyList<RegisterOperation> Without(IReadOnlyList<RegisterOperation> operations, List<HashSet<RegisterOperation>> removable)
     {
-        IReadOnlyList<RegisterOperation> left = operations;
-        for (int share = Math.Max(1, removable.Count / 2); removable.Count > 0; share /= 2)
+        IReadOnlyList<RegisterOperation> remaining = operations;
+        for (int chunk = Math.Max(1, removable.Count / 2); removable.Count > 0; chunk /= 2)
         {
             for (int i = 0; i < removable.Count;)
             {
-                int taken = Math.Min(share, removable.Count - i);
+                int taken = Math.Min(chunk, removable.Count - i);
                 HashSet<RegisterOperation> gone = new(removable.Skip(i).Take(taken).SelectMany(o => o), ReferenceEqualityComparer.Instance);
-                RegisterOperation[] rest = [.. left.Where(o => !gone.Contains(o))];
+                RegisterOperation[] rest = [.. remaining.Where(o => !gone.Contains(o))];
                 if (Fails(rest))
                 {
-                    left = rest;
+                    remaining = rest;
                     removable.RemoveRange(i, taken);
                 }
                 else
@@ -187,9 +187,9 @@ internal sealed class CounterExample
                 }
             }
 
-            if (share == 1) { break; }
+            if (chunk == 1) { break; }
         }
 
-        return left;
+        return remaining;
     }
 }

@@ -24,13 +24,13 @@ internal sealed class OrderSearch
     // A random code for each operation. The XOR of the codes identifies the set of operations that are already
     // linearized ("placed"), as in Zobrist hashing.
     private readonly UInt128[] _code;
-    private readonly HashSet<(UInt128 Placed, int Value)> _met = [];
+    private readonly HashSet<(UInt128 Placed, int Value)> _visited = [];
     private readonly Stack<(int Operation, int Value, bool IsForced)> _path = new();
     private readonly long[] _returnTime; // For each node: the time of a return, or -1 for a call.
     private long _stuckAt = -1;
     private UInt128 _placed;
     private int _value;
-    private int _waiting;
+    private int _unplacedReturns;
 
     private OrderSearch(RegisterOperation[] operations)
     {
@@ -45,7 +45,7 @@ internal sealed class OrderSearch
         }
 
         events.Sort();
-        _waiting = operations.Count(o => !o.IsUnknown);
+        _unplacedReturns = operations.Count(o => !o.IsUnknown);
         _head = events.Count;
         _next = new int[_head + 1];
         _previous = new int[_head + 1];
@@ -84,7 +84,7 @@ internal sealed class OrderSearch
     public static RegisterDecision Decide(IReadOnlyList<RegisterOperation> operations, int maxStates)
     {
         var search = new OrderSearch([.. WithoutIrrelevant(operations)]);
-        return new(search.Run(maxStates), search._met.Count, search._stuckAt);
+        return new(search.Run(maxStates), search._visited.Count, search._stuckAt);
     }
 
     // An unanswered write whose value no operation observes or expects can be dropped, unless it might explain a failed
@@ -104,15 +104,15 @@ internal sealed class OrderSearch
         {
             if (isNewState)
             {
-                PlaceWhatChangesNothing();
-                if (_waiting == 0) { return VerdictKind.Legal; }
-                if (_met.Count >= maxStates) { return VerdictKind.Undecided; }
+                PlaceReadOnly();
+                if (_unplacedReturns == 0) { return VerdictKind.Legal; }
+                if (_visited.Count >= maxStates) { return VerdictKind.Undecided; }
                 isNewState = false;
-                if (_met.Add((_placed, _value)))
+                if (_visited.Add((_placed, _value)))
                 {
                     node = _next[_head];
                 }
-                else if (!StepBack(out node))
+                else if (!Backtrack(out node))
                 {
                     return VerdictKind.Violated;
                 }
@@ -135,13 +135,13 @@ internal sealed class OrderSearch
             {
                 // The search reached a return whose call is not placed, so it must backtrack.
                 if (node != _head) { _stuckAt = Math.Max(_stuckAt, _returnTime[node]); }
-                if (!StepBack(out node)) { return VerdictKind.Violated; }
+                if (!Backtrack(out node)) { return VerdictKind.Violated; }
             }
         }
     }
 
     // Placing a valid read or mismatch immediately is never worse than placing it later, so it needs no backtracking.
-    private void PlaceWhatChangesNothing()
+    private void PlaceReadOnly()
     {
         int node = _next[_head];
         while (node != _head && _operationAt[node] is >= 0 and var operation)
@@ -167,12 +167,12 @@ internal sealed class OrderSearch
         _value = after;
         Unlink(_callNode[operation]);
         if (_returnNode[operation] < 0) { return; }
-        _waiting--;
+        _unplacedReturns--;
         Unlink(_returnNode[operation]);
     }
 
     // Undoes all steps up to and including the last free choice. The search continues at the next node in the list.
-    private bool StepBack(out int node)
+    private bool Backtrack(out int node)
     {
         while (_path.TryPop(out (int Operation, int Value, bool IsForced) last))
         {
@@ -181,7 +181,7 @@ internal sealed class OrderSearch
             _value = last.Value;
             if (_returnNode[last.Operation] >= 0)
             {
-                _waiting++;
+                _unplacedReturns++;
                 Relink(_returnNode[last.Operation]);
             }
 

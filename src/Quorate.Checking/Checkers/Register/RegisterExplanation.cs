@@ -7,7 +7,7 @@ internal static class RegisterExplanation
     public static Violation Of(RegisterParser register, History history, CheckOptions options)
     {
         IReadOnlyList<RegisterOperation> part = CounterExample.Minimize(register.Operations, options.MaxStates);
-        (string rule, string says) = Classify(part, register);
+        (string rule, string message) = Classify(part, register);
         HistoryOperation[] shown = [.. part.Select(o => o.Source).OfType<HistoryOperation>().Distinct()];
         string name = register.Key.Length == 0 ? "" : $" {register.Key}";
         string count = shown.Length == register.Operations.Count
@@ -16,11 +16,11 @@ internal static class RegisterExplanation
         string diagram = TimeDiagram.Draw([.. shown.Select(o => DiagramBar.Of(o, LabelOf(o)))], history.Faults, options.Width);
         return new(
             rule,
-            $"register{name}: {rule}. {says}\n"
+            $"register{name}: {rule}. {message}\n"
             + $"No order of {count}, one at a time, each between its call and its answer, explains all answers:\n\n{diagram}",
             shown)
         {
-            Sentence = says,
+            Sentence = message,
         };
     }
 
@@ -31,17 +31,18 @@ internal static class RegisterExplanation
         switch (operation.Function)
         {
             case "read":
-                return operation.Outcome == HistoryOutcome.Ok ? $"read: {Shown(operation.Completion!.Value)}" : $"read{end}";
+                return operation.Outcome == HistoryOutcome.Ok ? $"read: {Format(operation.Completion!.Value)}" : $"read{end}";
             case "write":
-                return $"write {Shown(operation.Invoke.Value)}{end}";
+                return $"write {Format(operation.Invoke.Value)}{end}";
             default:
                 (System.Text.Json.JsonElement expected, System.Text.Json.JsonElement value) = RegisterParser.PairOf(operation.Invoke);
                 string answer = operation.Outcome == HistoryOutcome.Ok ? operation.Completion!.Applied ? ": done" : ": no match" : end;
-                return $"cas {Shown(expected)} to {Shown(value)}{answer}";
+                return $"cas {Format(expected)} to {Format(value)}{answer}";
         }
     }
 
-    private static (string Rule, string Says) Classify(IReadOnlyList<RegisterOperation> part, RegisterParser register)
+    private static (string Rule, string Message) Classify(
+        IReadOnlyList<RegisterOperation> part, RegisterParser register)
     {
         foreach (RegisterOperation observer in part.Where(o => o.Sees && o.Seen != RegisterOperation.Nothing))
         {
@@ -78,7 +79,7 @@ internal static class RegisterExplanation
 
         foreach (RegisterOperation observer in part.Where(o => o.Sees).OrderByDescending(o => o.Invoked))
         {
-            RegisterOperation? newer = part.Where(o => o.Source is not null && o.Returned < observer.Invoked && LeavesOther(o, observer.Seen)).MaxBy(o => o.Returned);
+            RegisterOperation? newer = part.Where(o => o.Source is not null && o.Returned < observer.Invoked && ImpliesOtherValue(o, observer.Seen)).MaxBy(o => o.Returned);
             if (newer is null) { continue; }
             string value = observer.Seen == RegisterOperation.Nothing ? "found no value" : "found an older value";
             return observer.Kind == RegisterKind.Swap
@@ -90,7 +91,7 @@ internal static class RegisterExplanation
         return ("no order", "The answers contradict each other.");
     }
 
-    private static bool LeavesOther(RegisterOperation o, int value) => o.Sets ? o.Value != value : o.Kind == RegisterKind.Read && o.Seen != value;
+    private static bool ImpliesOtherValue(RegisterOperation o, int value) => o.Sets ? o.Value != value : o.Kind == RegisterKind.Read && o.Seen != value;
 
     private static bool SetsSame(HistoryOperation failed, HistoryOperation observer)
     {
@@ -107,7 +108,7 @@ internal static class RegisterExplanation
 
     private static string Name(RegisterOperation o) => $"'{LabelOf(o.Source!)}' of process {o.Source!.Process}{Values.At(o.Source.Invoke)}";
 
-    private static string Shown(System.Text.Json.JsonElement value)
+    private static string Format(System.Text.Json.JsonElement value)
     {
         string text = Values.TextOf(value) ?? Values.None;
         return text.Length <= 24 ? text : text[..21] + "...";

@@ -23,8 +23,8 @@ internal sealed class UserModel : IModel
         var findings = new Findings(history, options);
         var rights = history.Operations
             .GroupBy(operation => operation.Key ?? throw new HistoryException(operation.Invoke.Line, "\"key\" is missing; it names the user and what it is about."))
-            .ToDictionary(group => group.Key, group => new UserRight(group.Key, [.. group]));
-        foreach (UserRight right in rights.Values) { right.Check(findings); }
+            .ToDictionary(group => group.Key, group => new PermissionHistory(group.Key, [.. group]));
+        foreach (PermissionHistory right in rights.Values) { right.Check(findings); }
         return new Verdict
         {
             Model = Name,

@@ -3,15 +3,15 @@ using System.Text.Json;
 namespace Quorate.Checking.Checkers;
 
 /// <summary>The history of one user's permission for one group of keys, and of the operations that needed it.</summary>
-internal sealed class UserRight
+internal sealed class PermissionHistory
 {
     private readonly string _name;
     private readonly List<HistoryOperation> _changes = [];
-    private readonly List<HistoryOperation> _looks = [];
+    private readonly List<HistoryOperation> _reads = [];
     private readonly Dictionary<long, HistoryOperation> _writes = [];
     private readonly List<HistoryOperation> _finals = [];
 
-    public UserRight(string name, IEnumerable<HistoryOperation> operations)
+    public PermissionHistory(string name, IEnumerable<HistoryOperation> operations)
     {
         _name = name;
         foreach (HistoryOperation operation in operations)
@@ -19,7 +19,7 @@ internal sealed class UserRight
             switch (operation.Function)
             {
                 case "allow" or "forbid": _changes.Add(operation); break;
-                case "look": _looks.Add(operation); break;
+                case "look": _reads.Add(operation); break;
                 case "final": _finals.Add(operation); break;
                 case "write" when _writes.TryAdd(Members(operation.Invoke).Number("value"), operation): break;
                 case "write": throw new HistoryException(operation.Invoke.Line, "this value is written a second time; give every write a value of its own.");
@@ -34,7 +34,7 @@ internal sealed class UserRight
     public int Revocations => _changes.Count(static change => change is { Function: "forbid", Outcome: HistoryOutcome.Ok });
 
     /// <summary>The number of operations that were denied for lack of permission.</summary>
-    public int Denials => _looks.Concat(_writes.Values).Count(IsDenied);
+    public int Denials => _reads.Concat(_writes.Values).Count(IsDenied);
 
     public void Check(Findings findings)
     {
@@ -43,7 +43,7 @@ internal sealed class UserRight
         {
             if (_changes[i].Outcome != HistoryOutcome.Ok) { continue; }
             if (_changes[i].Function == "allow") { CheckDenials(_changes[i], Next(i, "forbid"), findings); }
-            else { CheckLooks(_changes[i], Next(i, "allow"), findings); }
+            else { CheckReads(_changes[i], Next(i, "allow"), findings); }
         }
     }
 
@@ -54,11 +54,11 @@ internal sealed class UserRight
             bool hasEffect = effects.ContainsKey(value);
             if (write.Outcome == HistoryOutcome.Failed && hasEffect)
             {
-                findings.Add("refused write took effect", $"The write of {value} for {_name} was refused, and is there at the end.", Shown(write), Shown(final));
+                findings.Add("refused write took effect", $"The write of {value} for {_name} was refused, and is there at the end.", Labeled(write), Labeled(final));
             }
             else if (write.Outcome == HistoryOutcome.Ok && !hasEffect)
             {
-                findings.Add("lost write", $"The write of {value} for {_name} was acknowledged, and is not there at the end.", Shown(write), Shown(final));
+                findings.Add("lost write", $"The write of {value} for {_name} was acknowledged, and is not there at the end.", Labeled(write), Labeled(final));
             }
         }
 
@@ -73,30 +73,30 @@ internal sealed class UserRight
                 findings.Add(
                     "write after a revocation",
                     $"The write of {value} for {_name} took effect at revision {revision}, but the right was gone from revision {from} on.",
-                    [Shown(forbid), .. _writes.TryGetValue(value, out HistoryOperation? write) ? [Shown(write)] : Array.Empty<(HistoryOperation, string)>()]);
+                    [Labeled(forbid), .. _writes.TryGetValue(value, out HistoryOperation? write) ? [Labeled(write)] : Array.Empty<(HistoryOperation, string)>()]);
             }
         }
     }
 
     // A read takes effect between its request and its response, so only a read entirely within the revocation is
     // illegal.
-    private void CheckLooks(HistoryOperation forbid, HistoryOperation? allow, Findings findings)
+    private void CheckReads(HistoryOperation forbid, HistoryOperation? allow, Findings findings)
     {
         long until = allow?.Invoked ?? long.MaxValue;
-        foreach (HistoryOperation look in _looks)
+        foreach (HistoryOperation look in _reads)
         {
             if (look.Outcome != HistoryOutcome.Ok || look.Invoked <= forbid.Returned || look.Returned >= until) { continue; }
-            findings.Add("read after a revocation", $"A read for {_name} was answered, but the right had been taken away before it was asked.", Shown(forbid), Shown(look));
+            findings.Add("read after a revocation", $"A read for {_name} was answered, but the right had been taken away before it was asked.", Labeled(forbid), Labeled(look));
         }
     }
 
     private void CheckDenials(HistoryOperation allow, HistoryOperation? forbid, Findings findings)
     {
         long until = forbid?.Invoked ?? long.MaxValue;
-        foreach (HistoryOperation denied in _looks.Concat(_writes.Values).Where(IsDenied))
+        foreach (HistoryOperation denied in _reads.Concat(_writes.Values).Where(IsDenied))
         {
             if (denied.Invoked <= allow.Returned || denied.Returned >= until) { continue; }
-            findings.Add("denied with the right", $"An operation for {_name} was denied, though the right had been given before it was asked.", Shown(allow), Shown(denied));
+            findings.Add("denied with the right", $"An operation for {_name} was denied, though the right had been given before it was asked.", Labeled(allow), Labeled(denied));
         }
     }
 
@@ -116,9 +116,10 @@ internal sealed class UserRight
 
     private static JsonMembers Members(HistoryEvent line) => new(line.Line, line.Json);
 
-    private static (HistoryOperation, string) Shown(HistoryOperation operation) => (operation, operation.Function switch
-    {
-        "write" => $"write {operation.Invoke.Value}: {operation.Outcome}",
-        _ => operation.Function,
-    });
+    private static (HistoryOperation, string) Labeled(HistoryOperation operation) =>
+        (operation, operation.Function switch
+        {
+            "write" => $"write {operation.Invoke.Value}: {operation.Outcome}",
+            _ => operation.Function,
+        });
 }

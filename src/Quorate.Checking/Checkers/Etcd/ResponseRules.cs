@@ -4,110 +4,110 @@ namespace Quorate.Checking.Checkers.Etcd;
 /// Checks one etcd response against the replayed state in the <see cref="StoreTable"/>. Where writes of unknown outcome
 /// leave that state uncertain, any possible response is accepted.
 /// </summary>
-internal sealed class AnswerRules(StoreTable table, Findings findings)
+internal sealed class ResponseRules(StoreTable table, Findings findings)
 {
     /// <summary>Checks that a range did not read a future revision.</summary>
-    public bool CheckNotFuture(EtcdOperation by, EtcdRequest.Range range, long newest)
+    public bool CheckNotFuture(EtcdOperation op, EtcdRequest.Range range, long newest)
     {
         if (range.Revision <= newest) { return true; }
-        findings.Add("read of the future", $"Revision {range.Revision} was read when the newest was {newest}; such a read is refused.", by);
+        findings.Add("read of the future", $"Revision {range.Revision} was read when the newest was {newest}; such a read is refused.", op);
         return false;
     }
 
     /// <summary>Checks the keys, versions, count and <c>more</c> flag of a range response.</summary>
-    public void CheckRange(EtcdOperation by, EtcdRequest.Range range, EtcdResponse.Range answer, long revision)
+    public void CheckRange(EtcdOperation op, EtcdRequest.Range range, EtcdResponse.Range response, long revision)
     {
         (long min, long max) = (0, 0);
         if (range.CountOnly)
         {
-            if (answer.Kvs.Length > 0) { findings.Add("wrong keys", "A range that asked for a count only was answered with keys.", by); }
+            if (response.Kvs.Length > 0) { findings.Add("wrong keys", "A range that asked for a count only was answered with keys.", op); }
             (int from, int to) = range.Span.Among(table.Keys);
             Count(from, to, ref min, ref max);
         }
         else
         {
-            if (range.Limit > 0 && answer.Kvs.Length > range.Limit)
+            if (range.Limit > 0 && response.Kvs.Length > range.Limit)
             {
-                findings.Add("limit ignored", $"A range asked for at most {range.Limit} keys and got {answer.Kvs.Length}.", by);
+                findings.Add("limit ignored", $"A range asked for at most {range.Limit} keys and got {response.Kvs.Length}.", op);
                 return;
             }
 
-            if (!CheckKeys(by, range.Span, answer.Kvs, range.Limit, revision, out int rest, out int end)) { return; }
-            (min, max) = (answer.Kvs.Length, answer.Kvs.Length);
+            if (!CheckKeys(op, range.Span, response.Kvs, range.Limit, revision, out int rest, out int end)) { return; }
+            (min, max) = (response.Kvs.Length, response.Kvs.Length);
             Count(rest, end, ref min, ref max);
         }
 
-        if (answer.Count >= 0 && (answer.Count < min || answer.Count > max))
+        if (response.Count >= 0 && (response.Count < min || response.Count > max))
         {
             findings.Add(
                 "wrong count",
-                $"A range at revision {revision} counted {answer.Count} keys; there were {(min == max ? $"{min}" : $"{min} to {max}")}.",
-                by);
+                $"A range at revision {revision} counted {response.Count} keys; there were {(min == max ? $"{min}" : $"{min} to {max}")}.",
+                op);
         }
-        else if (answer.More is { } more && !range.CountOnly && (more ? max <= answer.Kvs.Length : min > answer.Kvs.Length))
+        else if (response.More is { } more && !range.CountOnly && (more ? max <= response.Kvs.Length : min > response.Kvs.Length))
         {
             findings.Add(
                 "wrong more",
-                $"A range at revision {revision} gave {answer.Kvs.Length} keys and said that there are {(more ? "" : "no ")}more; there were {min} in all.",
-                by);
+                $"A range at revision {revision} gave {response.Kvs.Length} keys and said that there are {(more ? "" : "no ")}more; there were {min} in all.",
+                op);
         }
     }
 
     /// <summary>Checks the count and the previous versions in a delete response.</summary>
-    public void CheckDelete(EtcdOperation by, EtcdRequest.Delete delete, EtcdResponse.Delete answer)
+    public void CheckDelete(EtcdOperation op, EtcdRequest.Delete delete, EtcdResponse.Delete response)
     {
         (long min, long max) = (0, 0);
         (int from, int to) = delete.Span.Among(table.Keys);
         Count(from, to, ref min, ref max);
-        if (answer.Deleted < min || answer.Deleted > max)
+        if (response.Deleted < min || response.Deleted > max)
         {
             findings.Add(
                 "wrong delete count",
-                $"A delete says that it deleted {answer.Deleted} keys; there were {(min == max ? $"{min}" : $"{min} to {max}")}.",
-                [by, .. Makers(from, to)]);
+                $"A delete says that it deleted {response.Deleted} keys; there were {(min == max ? $"{min}" : $"{min} to {max}")}.",
+                [op, .. Writers(from, to)]);
         }
-        else if (delete.PrevKv && answer.Prevs is { } prevs && CheckKeys(by, delete.Span, prevs, limit: 0, by.Revision, out _, out _)
-            && prevs.Length != answer.Deleted)
+        else if (delete.PrevKv && response.Prevs is { } prevs && CheckKeys(op, delete.Span, prevs, limit: 0, op.Revision, out _, out _)
+            && prevs.Length != response.Deleted)
         {
-            findings.Add("wrong delete count", $"A delete says that it deleted {answer.Deleted} keys, and lists {prevs.Length}.", by);
+            findings.Add("wrong delete count", $"A delete says that it deleted {response.Deleted} keys, and lists {prevs.Length}.", op);
         }
     }
 
     /// <summary>Checks the previous version in a put response.</summary>
-    public void CheckPrevious(EtcdOperation by, int key, EtcdKv? prev)
+    public void CheckPrevious(EtcdOperation op, int key, EtcdKv? prev)
     {
         if (prev is not null && prev.Key != table.Keys[key])
         {
-            findings.Add("wrong keys", $"A put of {table.Keys[key]} returned {prev.Key} as the previous version.", by);
+            findings.Add("wrong keys", $"A put of {table.Keys[key]} returned {prev.Key} as the previous version.", op);
         }
-        else if (prev is not null) { CheckVersion(by, key, prev, by.Revision); }
-        else if (table.IsThere(key)) { ReportMissing(by, key, by.Revision - 1); }
+        else if (prev is not null) { CheckVersion(op, key, prev, op.Revision); }
+        else if (table.IsCertainlyPresent(key)) { ReportMissing(op, key, op.Revision - 1); }
     }
 
     /// <summary>
     /// Checks the branch that a transaction took. Nested transactions are evaluated against the same state.
     /// </summary>
-    public void CheckConditions(EtcdOperation by, EtcdRequest.Txn txn, EtcdResponse.Txn answer)
+    public void CheckConditions(EtcdOperation op, EtcdRequest.Txn txn, EtcdResponse.Txn response)
     {
-        if (Holds(txn) is { } holds && holds != answer.Succeeded)
+        if (Holds(txn) is { } holds && holds != response.Succeeded)
         {
-            List<EtcdOperation?> makers = [by];
+            List<EtcdOperation?> writers = [op];
             foreach (EtcdRequest.Compare compare in txn.Compares)
             {
                 (int from, int to) = compare.Span.Among(table.Keys);
-                makers.AddRange(Makers(from, to));
+                writers.AddRange(Writers(from, to));
             }
 
             findings.Add(
                 "wrong branch",
                 $"The conditions of a transaction {(holds ? "held" : "did not hold")} in the store just before it, and it ran the list for the other case.",
-                [.. makers.Take(4)]);
+                [.. writers.Take(4)]);
         }
 
-        EtcdRequest[] taken = answer.Succeeded ? txn.Success : txn.Failure;
+        EtcdRequest[] taken = response.Succeeded ? txn.Success : txn.Failure;
         for (int i = 0; i < taken.Length; i++)
         {
-            if (taken[i] is EtcdRequest.Txn inner) { CheckConditions(by, inner, (EtcdResponse.Txn)answer.Parts[i]); }
+            if (taken[i] is EtcdRequest.Txn inner) { CheckConditions(op, inner, (EtcdResponse.Txn)response.Parts[i]); }
         }
     }
 
@@ -128,16 +128,16 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
     /// <summary>
     /// Reports that the observed effects of a transaction that got no response belong to the wrong branch.
     /// </summary>
-    public void ReportBranch(EtcdOperation by, long revision, bool holds, EtcdOperation seenBy) => findings.Add(
+    public void ReportBranch(EtcdOperation op, long revision, bool holds, EtcdOperation seenBy) => findings.Add(
         "wrong branch",
         $"A transaction without an answer was seen to have made revision {revision}. Its conditions {(holds ? "held" : "did not hold")} in the "
         + "store just before, but what was seen is of the list for the other case.",
-        by,
+        op,
         seenBy);
 
     // Walks the span's keys and the response's keys in parallel. With a limit, the caller handles the keys after the
     // last returned one.
-    private bool CheckKeys(EtcdOperation by, KeySpan span, EtcdKv[] kvs, long limit, long revision, out int rest, out int end)
+    private bool CheckKeys(EtcdOperation op, KeySpan span, EtcdKv[] kvs, long limit, long revision, out int rest, out int end)
     {
         (rest, end) = span.Among(table.Keys);
         int next = 0;
@@ -146,33 +146,33 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
             if (limit > 0 && next == limit) { break; }
             if (next < kvs.Length && kvs[next].Key == table.Keys[rest])
             {
-                if (!CheckVersion(by, rest, kvs[next], revision)) { return false; }
+                if (!CheckVersion(op, rest, kvs[next], revision)) { return false; }
                 next++;
             }
-            else if (table.IsThere(rest))
+            else if (table.IsCertainlyPresent(rest))
             {
-                if (next < kvs.Length && !IsInOrder(by, span, kvs)) { return false; }
-                ReportMissing(by, rest, revision);
+                if (next < kvs.Length && !IsInOrder(op, span, kvs)) { return false; }
+                ReportMissing(op, rest, revision);
                 return false;
             }
         }
 
-        return next == kvs.Length || IsInOrder(by, span, kvs);
+        return next == kvs.Length || IsInOrder(op, span, kvs);
     }
 
-    private bool IsInOrder(EtcdOperation by, KeySpan span, EtcdKv[] kvs)
+    private bool IsInOrder(EtcdOperation op, KeySpan span, EtcdKv[] kvs)
     {
         for (int i = 0; i < kvs.Length; i++)
         {
             if (!span.Contains(kvs[i].Key))
             {
-                findings.Add("wrong keys", $"{kvs[i].Key} was answered, which is not among the keys that were asked for ({span}).", by);
+                findings.Add("wrong keys", $"{kvs[i].Key} was answered, which is not among the keys that were asked for ({span}).", op);
                 return false;
             }
 
             if (i > 0 && string.CompareOrdinal(kvs[i - 1].Key, kvs[i].Key) >= 0)
             {
-                findings.Add("wrong keys", $"{kvs[i - 1].Key} comes before {kvs[i].Key} in an answer that must be in order of keys, each once.", by);
+                findings.Add("wrong keys", $"{kvs[i - 1].Key} comes before {kvs[i].Key} in an answer that must be in order of keys, each once.", op);
                 return false;
             }
         }
@@ -180,19 +180,19 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
         return true;
     }
 
-    private bool CheckVersion(EtcdOperation by, int key, EtcdKv seen, long revision)
+    private bool CheckVersion(EtcdOperation op, int key, EtcdKv seen, long revision)
     {
         KeyVersion known = table[key];
         if (seen.Mod > revision)
         {
-            findings.Add("version of the future", $"{seen} was in the store at revision {revision}, before it was made.", by);
+            findings.Add("version of the future", $"{seen} was in the store at revision {revision}, before it was made.", op);
             return false;
         }
 
         if (seen.Mod == known.Since && known.IsPresent)
         {
             if (known.Differs(seen) is not { } difference) { return true; }
-            findings.Add("wrong version", $"{table.Keys[key]} of revision {seen.Mod} was seen with {difference}.", known.By, by);
+            findings.Add("wrong version", $"{table.Keys[key]} of revision {seen.Mod} was seen with {difference}.", known.By, op);
             return false;
         }
 
@@ -202,31 +202,31 @@ internal sealed class AnswerRules(StoreTable table, Findings findings)
                 known.IsPresent ? "old version" : "deleted key",
                 $"{seen} was in the store at revision {revision}, but revision {known.Since} {(known.IsPresent ? "set" : "deleted")} {table.Keys[key]}.",
                 known.By,
-                by);
+                op);
             return false;
         }
 
-        if (table.WasUnsureSince(key, seen.Mod)) { return true; }
-        findings.Add("version nobody made", $"{seen} was in the store at revision {revision}, but revision {seen.Mod} did not set {seen.Key}.", by);
+        if (table.MayBePutSince(key, seen.Mod)) { return true; }
+        findings.Add("version nobody made", $"{seen} was in the store at revision {revision}, but revision {seen.Mod} did not set {seen.Key}.", op);
         return false;
     }
 
-    private void ReportMissing(EtcdOperation by, int key, long revision) => findings.Add(
+    private void ReportMissing(EtcdOperation op, int key, long revision) => findings.Add(
         "missing key",
         $"{table.Keys[key]} was not in the store at revision {revision}, but revision {table[key].Since} had set it and nothing had deleted it.",
         table[key].By,
-        by);
+        op);
 
     private void Count(int from, int to, ref long min, ref long max)
     {
         for (int key = from; key < to; key++)
         {
-            if (table.IsThere(key)) { min++; }
-            if (table.MayBeThere(key)) { max++; }
+            if (table.IsCertainlyPresent(key)) { min++; }
+            if (table.MayBePresent(key)) { max++; }
         }
     }
 
-    private IEnumerable<EtcdOperation?> Makers(int from, int to) => Enumerable.Range(from, to - from).Select(k => table[k].By).Where(b => b is not null).Take(3);
+    private IEnumerable<EtcdOperation?> Writers(int from, int to) => Enumerable.Range(from, to - from).Select(k => table[k].By).Where(b => b is not null).Take(3);
 
     private bool? Holds(EtcdRequest.Compare compare)
     {

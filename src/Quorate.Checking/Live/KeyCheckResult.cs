@@ -7,10 +7,10 @@ namespace Quorate.Checking.Live;
 /// <param name="Answered">The number of answered operations that were checked.</param>
 /// <param name="Unknown">The number of operations with an unknown outcome.</param>
 /// <param name="IsUndecided">True if a search reached its bound.</param>
-internal readonly record struct KeyJudgement(int Answered, int Unknown, bool IsUndecided)
+internal readonly record struct KeyCheckResult(int Answered, int Unknown, bool IsUndecided)
 {
     /// <summary>Combines two results.</summary>
-    public static KeyJudgement operator +(KeyJudgement one, KeyJudgement other) =>
+    public static KeyCheckResult operator +(KeyCheckResult one, KeyCheckResult other) =>
         new(one.Answered + other.Answered, one.Unknown + other.Unknown, one.IsUndecided || other.IsUndecided);
 
     /// <summary>Checks the operations of each key for linearizability.</summary>
@@ -19,7 +19,7 @@ internal readonly record struct KeyJudgement(int Answered, int Unknown, bool IsU
     /// True to check eventually consistent reads too, as if they were linearizable.
     /// </param>
     /// <param name="failing">Receives the operations of each key that is not linearizable.</param>
-    public static KeyJudgement Of(LoadOperation[] operations, bool withEventualReads, List<LoadOperation[]> failing)
+    public static KeyCheckResult Of(LoadOperation[] operations, bool withEventualReads, List<LoadOperation[]> failing)
     {
         LoadOperation[] judged = withEventualReads ? operations : [.. operations.Where(static operation => operation.Question.Kind != LoadKind.Eventual)];
         int maxStates = new CheckOptions().MaxStates;
