@@ -68,13 +68,14 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     private LogIndex _sentCommit; // The highest commit index sent. Each change of state caps it at Next - 1.
     private bool _probeSent; // In the probe state: true while the leader waits for a response.
     private bool _lacksMembership; // True if the follower has no membership, and so needs a snapshot.
-    private ulong _recallId; // The id in the follower's latest Recall to this leader, or 0.
+    private ulong _recallId; // The id in the follower's latest Recall message (see Restarted), or 0.
 
     public ReplicaId Id => id;
 
     /// <summary>
     /// The last index at which the replica counts toward a quorum. It lags <see cref="Match"/> only if the replica has
-    /// replied with <see cref="HoldsUncounted"/>.
+    /// acknowledged entries while it was still checking for lost entries after a restart. It does so with a
+    /// <see cref="HoldsUncounted"/> message.
     /// </summary>
     public LogIndex Counted { get; private set; }
 
@@ -96,13 +97,13 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// 0 for a member. For a removed replica, 1 plus the number of election timeouts since its removal. The leader
     /// keeps replicating to it for one to two timeouts, so that it learns of the removal.
     /// </summary>
-    public int Leaving { get; set; }
+    public int RemovalAge { get; set; }
 
-    /// <summary>The newest read round that the replica has confirmed.</summary>
+    /// <summary>The newest batch of ReadIndex requests for which the replica has confirmed the leader.</summary>
     public ulong ReadRound { get; set; }
 
     /// <summary>True if the leader must send one more append, even an empty one, to detect a lost message.</summary>
-    public bool IsNudged { get; set; }
+    public bool NeedsExtraAppend { get; set; }
 
     /// <summary>The number of unacknowledged messages that carry entries.</summary>
     public int InflightMessages => _inflights.Count;
@@ -124,12 +125,12 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
 
         // The window is full or all entries are sent. An empty append can still carry a new commit index or detect a
         // lost message.
-        return IsNudged || _sentCommit < LogIndex.Min(commit, Next.Previous);
+        return NeedsExtraAppend || _sentCommit < LogIndex.Min(commit, Next.Previous);
     }
 
     /// <summary>
-    /// True if the host should start a snapshot transfer. Snapshots are expensive, so this is false while the follower
-    /// is inactive, and while the leader awaits a response after a probe or an earlier transfer.
+    /// True if the leader should start a snapshot transfer. Snapshots are expensive, so this is false while the
+    /// follower is inactive, and while the leader awaits a response after a probe or an earlier transfer.
     /// </summary>
     public bool WantsSnapshot(RaftLog log) =>
         IsActive && NeedsSnapshot(log) && State switch
@@ -148,7 +149,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// <summary>Records that the leader sent an append that starts at <see cref="Next"/>.</summary>
     public void Sent(int entries, long bytes, LogIndex commit)
     {
-        IsNudged = false;
+        NeedsExtraAppend = false;
         if (State == ProgressState.Probe)
         {
             _probeSent = true;
@@ -166,7 +167,9 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// Records an acknowledgement. Returns true if <see cref="Match"/> or <see cref="Counted"/> advanced.
     /// </summary>
     /// <param name="index">The last index that the replica stores durably.</param>
-    /// <param name="counts">False if the replica is still recalling, and must not count toward a quorum.</param>
+    /// <param name="counts">
+    /// False if the replica is still checking for lost entries after a restart, and must not count toward a quorum.
+    /// </param>
     public bool Accept(LogIndex index, bool counts)
     {
         Next = LogIndex.Max(Next, index.Next);
@@ -189,7 +192,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
         // The paper assumes that this cannot happen; see Recall.md.
         if (_recallId != 0 && rejected <= Match && State != ProgressState.Snapshot)
         {
-            Probes.ForgotWhatItConfirmed.Hit();
+            Probes.AcknowledgedEntriesLost.Hit();
             Counted = LogIndex.Zero;
             Match = LogIndex.Zero; // The hint is not verified yet, so it must not count as a match.
             Next = LogIndex.Max(Match.Next, LogIndex.Min(rejected, hint.Next));
@@ -237,7 +240,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     {
         IsActive = true;
         _probeSent = false;
-        if (State == ProgressState.Replicate && Counted < last) { IsNudged = true; }
+        if (State == ProgressState.Replicate && Counted < last) { NeedsExtraAppend = true; }
     }
 
     /// <summary>Enters the probe state, which searches for the last matching entry one message at a time.</summary>
@@ -250,8 +253,8 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     }
 
     /// <summary>
-    /// Handles a <see cref="Recall"/>. A restarted replica may have lost entries that it acknowledged, so the leader
-    /// probes it again.
+    /// Handles a <see cref="Recall"/>, which a replica sends after a restart or before it discards corrupt files. It
+    /// may have lost entries that it acknowledged, so the leader stops streaming and probes it again.
     /// </summary>
     /// <param name="recallId">The id in the request. A repeated id has no effect.</param>
     public void Restarted(ulong recallId)
@@ -295,7 +298,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
         CheckIndexes();
         State = state;
         _probeSent = false;
-        IsNudged = false;
+        NeedsExtraAppend = false;
         _pendingSnapshot = LogIndex.Zero;
         _inflights.Clear();
         _sentCommit = LogIndex.Min(_sentCommit, Next.Previous);

@@ -5,8 +5,9 @@ namespace Quorate.Raft;
 /// <summary>
 /// Recovery from a stale disk. The Raft paper assumes that a disk never loses durable writes, but a disk restored from
 /// an image lacks the replica's latest votes and acknowledgements (its promises). A restarted replica therefore asks
-/// all voters for their term and last entry. Until they reply, it does not vote, campaign, acknowledge entries or
-/// confirm read rounds. Recall.md explains why this is sufficient.
+/// all voters for their term and last entry. This exchange is called the recall. Until they reply or time out, the
+/// replica does not vote, campaign, acknowledge entries or confirm read rounds. Recall.md explains why this is
+/// sufficient.
 /// </summary>
 /// <remarks>
 /// The idea comes from the recovery protocol of Viewstamped Replication Revisited (Liskov and Cowling, 2012), section
@@ -18,8 +19,9 @@ public sealed partial class RaftCore
     // three that has lost one replica could not restart. It exceeds a typical restart, partition or pause.
     private const int RecallTimeouts = 5;
 
-    // The number of election timeouts without a leader after which the vote floor expires. The replica that has the
-    // floor's entry may have restarted too, and may need RecallTimeouts before it can campaign.
+    // The number of election timeouts without a leader after which the vote floor (see its field below) expires. The
+    // replica that has the entry at that position may have restarted too, and may need RecallTimeouts before it can
+    // campaign.
     private const int FloorTimeouts = 2 * RecallTimeouts;
 
     private readonly SortedDictionary<ReplicaId, RecallReply> _recallReplies = [];
@@ -27,11 +29,13 @@ public sealed partial class RaftCore
     private ulong _incarnation; // The incarnation id, unique to this start of the replica. 0 for a new replica.
     private long _recallTicks; // Ticks since the recall began. After the recall, ticks without a leader.
 
-    // The vote floor. The replica votes only for a candidate whose log reaches this position, and campaigns only if its
-    // own log does. Invariant: _floor is at least as up to date as _promised.
-    private LogPosition _floor;
-    private LogPosition _promised; // The part of the floor that never expires. See RaftState.Promised.
-    private AppendEntriesReply? _withheldReply; // The acknowledgement to send when the recall ends.
+    // The vote floor: an upper bound on the entries that this replica may have acknowledged and then lost. The recall
+    // raises it to the most up-to-date position in any reply. The replica votes only for a candidate whose log reaches
+    // this position, and campaigns only if its own log does. Invariant: _voteFloor is at least as up to date as
+    // _promised.
+    private LogPosition _voteFloor;
+    private LogPosition _promised; // The part of the vote floor that does not time out. See RaftState.Promised.
+    private AppendEntriesReply? _deferredAck; // The acknowledgement to send when the recall ends.
 
     /// <summary>True while the restarted replica waits for the other voters' replies.</summary>
     public bool IsRecalling => _recallId != 0;
@@ -39,12 +43,15 @@ public sealed partial class RaftCore
     /// <summary>The result of the recall. Null if there was none or it is still in progress.</summary>
     public RecallOutcome? Recalled { get; private set; }
 
-    /// <summary>True once the recall is complete and the durable log reaches the vote floor.</summary>
-    public bool HoldsWhatItPromised => !IsRecalling && IsAtLeast(Durable, _floor);
+    /// <summary>
+    /// True once the recall is complete and the durable log reaches the vote floor. The replica then no longer waits
+    /// for entries that it may have acknowledged and lost.
+    /// </summary>
+    public bool HoldsWhatItPromised => !IsRecalling && IsAtLeast(Durable, _voteFloor);
 
     /// <summary>
-    /// The position that this replica must remember if it is rebuilt without its log. See
-    /// <see cref="RaftState.Promised"/>.
+    /// An upper bound on the entries that this replica has acknowledged, which it must remember if it is rebuilt
+    /// without its log. See <see cref="RaftState.Promised"/>.
     /// </summary>
     public LogPosition Promises => IsAtLeast(Durable, _promised) ? Durable : _promised;
 
@@ -56,12 +63,12 @@ public sealed partial class RaftCore
     /// <summary>Builds the reply to a <see cref="Recall"/>, without changing any state.</summary>
     public RecallReply AnswerRecall(Recall request)
     {
-        LogPosition last = IsAtLeast(_floor, _log.Last) ? _floor : _log.Last;
+        LogPosition last = IsAtLeast(_voteFloor, _log.Last) ? _voteFloor : _log.Last;
         return new(HeaderTo(request.From), request.RequestId, last, _applied, _membership);
     }
 
     /// <summary>True while the replica waits for recall replies, or for its log to reach the vote floor.</summary>
-    public bool AwaitsPromises => IsRecalling || !IsAtLeast(_log.Last, _floor);
+    public bool AwaitsPromises => IsRecalling || !IsAtLeast(_log.Last, _voteFloor);
 
     /// <summary>
     /// Stops waiting for replies and entries that only lost replicas could supply. Call it only after the operator has
@@ -70,13 +77,13 @@ public sealed partial class RaftCore
     public void WaivePromises()
     {
         if (IsRecalling) { EndRecall(missing: VotersToAsk.Count(id => !_recallReplies.ContainsKey(id))); }
-        _floor = _promised = LogPosition.Zero;
+        _voteFloor = _promised = LogPosition.Zero;
     }
 
     private void BeginRecall(ulong incarnation, LogPosition promised)
     {
         _promised = promised;
-        _floor = promised;
+        _voteFloor = promised;
 
         // A sole voter has no replica to ask, unless an unapplied change may add one. A replica without a membership
         // asks the leader once it hears from one.
@@ -99,7 +106,7 @@ public sealed partial class RaftCore
                 break;
             case RecallReply reply when IsRecalling && reply.RequestId == _recallId:
                 _recallReplies[reply.From] = reply;
-                if (HaveAllAnswered) { EndRecall(missing: 0); }
+                if (HaveAllReplied) { EndRecall(missing: 0); }
                 break;
             case RecallReply reply when reply.RequestId == _sparingId: HandleSparingReply(reply); break;
             default: break;
@@ -111,17 +118,18 @@ public sealed partial class RaftCore
         if (IsRecalling)
         {
             _recallTicks++;
-            if (HaveAllAnswered) { EndRecall(missing: 0); }
+            if (HaveAllReplied) { EndRecall(missing: 0); }
             else if (_recallTicks >= RecallTimeouts * _options.ElectionTicks) { EndRecall(missing: VotersToAsk.Count(id => !_recallReplies.ContainsKey(id))); }
             else if (_recallTicks % Math.Max(1, _options.HeartbeatTicks / 4) == 0) { SendRecalls(); }
         }
-        else if (_floor != _promised)
+        else if (_voteFloor != _promised)
         {
-            // The floor expires if no replica that reaches it becomes leader. A known leader is not enough to reset the
-            // timer: a replica that may not campaign never forgets a leader that has gone silent.
+            // The floor expires if no replica that reaches it becomes leader. Only recent contact with a leader resets
+            // the timer. Checking _leader would not suffice, because a replica that may not campaign never forgets a
+            // leader that has gone silent.
             bool hearsLeader = !_leader.IsNone && _electionElapsed < _options.ElectionTicks;
             _recallTicks = hearsLeader ? 0 : _recallTicks + 1;
-            if (_recallTicks >= FloorTimeouts * _options.ElectionTicks) { _floor = _promised; }
+            if (_recallTicks >= FloorTimeouts * _options.ElectionTicks) { _voteFloor = _promised; }
         }
     }
 
@@ -133,7 +141,7 @@ public sealed partial class RaftCore
         }
     }
 
-    private bool HaveAllAnswered => !NewestMembership.Voters.IsEmpty && VotersToAsk.All(_recallReplies.ContainsKey) && !HasUnappliedMembership;
+    private bool HaveAllReplied => !NewestMembership.Voters.IsEmpty && VotersToAsk.All(_recallReplies.ContainsKey) && !HasUnappliedMembership;
 
     // A replica without a membership asks the current leader, whose reply contains the membership.
     private IEnumerable<ReplicaId> VotersToAsk
@@ -167,24 +175,24 @@ public sealed partial class RaftCore
         Term term = _term;
         foreach (RecallReply reply in _recallReplies.Values)
         {
-            if (IsAtLeast(reply.Last, _floor)) { _floor = reply.Last; }
+            if (IsAtLeast(reply.Last, _voteFloor)) { _voteFloor = reply.Last; }
             if (reply.Term > term) { term = reply.Term; }
         }
 
-        if (missing > 0) { Probes.RecallGaveUp.Hit(); }
-        if (!IsAtLeast(before, _floor) || term > _term) { Probes.RecalledMore.Hit(); }
-        Recalled = new(term, _floor, before, missing);
+        if (missing > 0) { Probes.RecallTimedOut.Hit(); }
+        if (!IsAtLeast(before, _voteFloor) || term > _term) { Probes.RecallFoundNewerState.Hit(); }
+        Recalled = new(term, _voteFloor, before, missing);
         _recallId = 0;
         _recallTicks = 0;
         _recallReplies.Clear();
-        AppendEntriesReply? withheld = _withheldReply;
+        AppendEntriesReply? withheld = _deferredAck;
         if (term > _term) { BecomeFollower(term, ReplicaId.None); }
 
         // The replica may have voted in this term and lost the record. A vote for itself, without a campaign, keeps it
         // from voting a second time.
         if (_vote.IsNone) { _vote = _id; }
         if (withheld is { } answer && answer.Term == _term) { SendAfterPersist(answer); }
-        _withheldReply = null;
+        _deferredAck = null;
     }
 }
 

@@ -3,48 +3,49 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// Sleep, also known as quiescence: the hosts stop ticking an idle group, so it sends no heartbeats. Sleep.md explains
-/// why this is safe and what wakes the group.
+/// Sleep, also known as quiescence: the hosts (the callers of this class) stop calling <see cref="Tick"/> for an idle
+/// group, so it sends no heartbeats. Sleep.md explains why this is safe and what wakes the group.
 /// </summary>
 public sealed partial class RaftCore
 {
-    private long _busyTick; // The tick at which this leader last appended an entry, started a read round or woke.
+    private long _lastActiveTick; // The tick at which this leader last appended an entry, started a read round or woke.
     private (Term Term, ReplicaId Leader) _unreachable; // The last leader that was reported unreachable.
 
     /// <summary>
     /// Puts the leader to sleep if it has been idle for an election timeout and all reachable followers have its whole
     /// log. The leader tells those followers to sleep too.
     /// </summary>
-    /// <param name="hears">
+    /// <param name="isReachable">
     /// Returns true if the host has recently heard from a replica's node. The leader sleeps only if a quorum is
     /// reachable.
     /// </param>
     /// <returns>True if the host may stop ticking this replica until it wakes.</returns>
-    public bool TryFallAsleep(Func<ReplicaId, bool> hears)
+    public bool TryFallAsleep(Func<ReplicaId, bool> isReachable)
     {
         bool maySleep = IsSleepDue && IsIdle && HasCommittedInTerm && !_membership.IsJoint &&
-            _transferee.IsNone && _reads.OpenRound == 0 && !HasReady && Quorum.Reached(_membership, id => id == _id || hears(id) ? 1UL : 0UL) > 0;
+            _transferee.IsNone && _reads.OpenRound == 0 && !HasReady && Quorum.Reached(_membership, id => id == _id || isReachable(id) ? 1UL : 0UL) > 0;
         if (!maySleep) { return false; }
         foreach (Progress peer in _peers)
         {
-            bool isBehind = peer.Id != _id && hears(peer.Id) && (peer.State != ProgressState.Replicate || peer.Counted != _commit);
-            if (isBehind || peer.Leaving > 0) { return false; }
+            bool isBehind = peer.Id != _id && isReachable(peer.Id) && (peer.State != ProgressState.Replicate || peer.Counted != _commit);
+            if (isBehind || peer.RemovalAge > 0) { return false; }
         }
 
         // An unreachable follower is woken, or wakes the leader, when its node returns.
         foreach (Progress peer in _peers)
         {
-            if (peer.Id != _id && hears(peer.Id)) { Send(new Heartbeat(HeaderTo(peer.Id), _commit, Heartbeat.SleepRound)); }
+            if (peer.Id != _id && isReachable(peer.Id)) { Send(new Heartbeat(HeaderTo(peer.Id), _commit, Heartbeat.SleepRound)); }
         }
 
         return true;
     }
 
     /// <summary>
-    /// True in the ticks in which <see cref="TryFallAsleep"/> can succeed. They come right before a heartbeat, when the
-    /// last one has been answered, because a late answer would wake the leader again.
+    /// True in the ticks in which <see cref="TryFallAsleep"/> can succeed. The leader tries only just before a
+    /// heartbeat is due. The replies to the previous heartbeat have usually arrived by then, and a later reply would
+    /// wake the leader again.
     /// </summary>
-    public bool IsSleepDue => _role == Role.Leader && _ticks - _busyTick >= _options.ElectionTicks
+    public bool IsSleepDue => _role == Role.Leader && _ticks - _lastActiveTick >= _options.ElectionTicks
         && _heartbeatElapsed == _options.HeartbeatTicks - 1;
 
     /// <summary>
@@ -70,22 +71,24 @@ public sealed partial class RaftCore
         _electionElapsed = 0; // Time spent asleep does not count toward the election timeout.
         if (_role == Role.Leader)
         {
-            _busyTick = _ticks;
+            _lastActiveTick = _ticks;
             _heartbeatElapsed = _options.HeartbeatTicks;
         }
         else if (!hearsLeader) { LeaderUnreachable(); }
         else if (tellsLeader && !_leader.IsNone) { Send(new HeartbeatReply(HeaderTo(_leader), 0)); }
     }
 
-    // A leader that was only paused notices no failure and keeps sleeping. A voter that has given up on it wakes it by
-    // campaigning. A learner cannot campaign, so it sends a message instead.
+    // If a sleeping leader's process was only paused, the leader notices no failure and keeps sleeping, although its
+    // followers have reported it unreachable. A voter then wakes it by campaigning. A learner cannot campaign, so it
+    // sends a heartbeat reply instead.
     private void TickLearner()
     {
         bool hasLostLeader = _leader.IsNone && _unreachable.Term == _term && !_unreachable.Leader.IsNone && _membership.IsLearner(_id);
         if (hasLostLeader && _ticks % _options.ElectionTicks == 0) { Send(new HeartbeatReply(HeaderTo(_unreachable.Leader), 0)); }
     }
 
-    // True if every entry is committed, applied and durable, and no recall or sparing request is in progress.
+    // True if every entry is committed, applied and durable, and the replica is not polling the other voters after a
+    // restart (Recall.md) or before a rebuild (Sparing.md).
     private bool IsIdle =>
         _log.LastIndex == _commit && _applied == _commit && _log.Durable == _commit && _persists.IsEmpty && !IsRecalling && _sparingId == 0;
 }

@@ -4,7 +4,8 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// Log compaction and snapshots (Raft paper, section 7). The host stores and transfers the snapshot data.
+/// Log compaction and snapshots (Raft paper, section 7). The host, which is the caller of this class, stores and
+/// transfers the snapshot data.
 /// </summary>
 public sealed partial class RaftCore
 {
@@ -19,7 +20,7 @@ public sealed partial class RaftCore
             ImmutableArray<ReplicaId>.Builder? wanted = null;
             foreach (Progress peer in _peers)
             {
-                if (peer.Id == _id || peer.Leaving > 0 || !peer.WantsSnapshot(_log)) { continue; }
+                if (peer.Id == _id || peer.RemovalAge > 0 || !peer.WantsSnapshot(_log)) { continue; }
                 (wanted ??= ImmutableArray.CreateBuilder<ReplicaId>()).Add(peer.Id);
             }
 

@@ -30,7 +30,7 @@ public sealed partial class RaftCore
     // decreases, except in DropUnapplied.
     private LogIndex _commit;
     private LogIndex _applied; // The last index that the host has reported as applied.
-    private LogIndex _handedOut; // The last committed index that was handed to the host to apply.
+    private LogIndex _handedOut; // The last index returned in Ready.Committed, for the host to apply.
     private Membership _membership; // The membership as of _applied.
 
     // Timers, in ticks. On the leader, _electionElapsed times the quorum check and a leadership transfer.
@@ -78,7 +78,7 @@ public sealed partial class RaftCore
     /// <summary>A copy of the replica's state, for the host and for monitoring.</summary>
     public RaftStatus Status => new(
         _id, _role, _term, _vote, _leader, _commit, _applied, _log.FirstIndex, _log.LastIndex, _membership, _transferee,
-        [.. _peers.Where(peer => peer.Id != _id && peer.Leaving == 0).Select(static peer => peer.View())]);
+        [.. _peers.Where(peer => peer.Id != _id && peer.RemovalAge == 0).Select(static peer => peer.View())]);
 
     /// <summary>The current role.</summary>
     public Role Role => _role;
@@ -99,7 +99,7 @@ public sealed partial class RaftCore
     public LogIndex Commit => _commit;
 
     /// <summary>The highest commit index that this replica has seen. Its log may not reach that index yet.</summary>
-    public LogIndex HeardCommit => LogIndex.Max(_commit, _heardCommit);
+    public LogIndex HeardCommit => LogIndex.Max(_commit, _maxSeenCommit);
 
     /// <summary>The index of the last entry in the log.</summary>
     public LogIndex LastIndex => _log.LastIndex;
@@ -158,6 +158,7 @@ public sealed partial class RaftCore
             return;
         }
 
+        // A restarted replica does not vote until it has checked whether its disk lost an earlier vote (Recall.md).
         if (message is RequestVote && IsRecalling) { return; }
         if (message is RequestVote { IsTransfer: false } withheld && IsVoteWithheld)
         {
@@ -165,7 +166,7 @@ public sealed partial class RaftCore
             if (withheld.IsPreVote && !_membership.Contains(message.From))
             {
                 // The sender may have been removed without learning of it, and would otherwise ask forever.
-                Probes.StrangerTold.Hit();
+                Probes.NonMemberAnswered.Hit();
                 Send(RefuseAsRemoved(withheld));
             }
 
@@ -253,7 +254,8 @@ public sealed partial class RaftCore
     /// <summary>
     /// Reports that the connection to the leader broke, which happens immediately when its process crashes. The
     /// follower forgets the leader and campaigns within three heartbeat intervals instead of a full election timeout.
-    /// This does not disrupt a healthy leader, because replicas that still hear from it do not grant the pre-vote.
+    /// This does not disrupt a healthy leader, because with CheckQuorum the replicas that still hear from it do not
+    /// grant the pre-vote. Without PreVote, the call has no effect.
     /// </summary>
     public void LeaderUnreachable()
     {
@@ -312,7 +314,7 @@ public sealed partial class RaftCore
             _term = term;
             _vote = ReplicaId.None;
             _matchedWithLeader = LogIndex.Zero;
-            _withheldReply = null;
+            _deferredAck = null;
         }
 
         _leader = ReplicaId.None;

@@ -11,10 +11,11 @@ namespace Quorate.Checking.Checkers;
 /// ordered by UTF-16 code unit, which matches etcd's byte order below U+D800.
 ///
 /// The model is sound: it never rejects a history that etcd's guarantees allow. It is complete if all writes were
-/// answered. The effect of an unanswered write is inferred from any response that shows it. If none does, every
-/// possible response is accepted.
+/// answered, which means that their outcome is known. The effect of an unanswered write is inferred from any response
+/// that shows it. If none does, every possible response is accepted.
 ///
-/// The cost is O(n log n) plus the keys that ranges cover. DESIGN.md in this folder lists the fields of each operation.
+/// The cost is O(n log n) plus the keys that ranges cover, plus all changes for each watch of a range. DESIGN.md in
+/// this folder lists the fields of each operation.
 /// </remarks>
 internal sealed class EtcdModel : IModel
 {
@@ -54,10 +55,10 @@ internal sealed class EtcdModel : IModel
         if (findings.All.Count == 0)
         {
             var table = new StoreTable(keys);
-            var sightings = new Sightings(operations, order.Gaps);
-            sightings.Pin(unknown, order, findings);
-            MarkOpen(table, unknown, order, sightings);
-            new StoreReplay(order, sightings, table, findings).Run(operations);
+            var observations = new Observations(operations, order.Gaps);
+            observations.AssignRevisions(unknown, order, findings);
+            MarkPossibleWrites(table, unknown, order, observations);
+            new StoreReplay(order, observations, table, findings).Run(operations);
             watches = new WatchRules(table, CompactionRules.Greatest(operations), findings).Check(operations);
         }
 
@@ -72,11 +73,12 @@ internal sealed class EtcdModel : IModel
         };
     }
 
-    // An unanswered write without an assigned revision may have created any unassigned missing revision whose deadline
-    // is not before its request.
-    private static void MarkOpen(StoreTable table, UnknownWrite[] unknown, RevisionOrder order, Sightings sightings)
+    // A missing revision is one that no acknowledged write created. An unanswered write that was not matched to one may
+    // have created any unmatched missing revision, unless a client had seen that revision before the write was sent.
+    private static void MarkPossibleWrites(
+        StoreTable table, UnknownWrite[] unknown, RevisionOrder order, Observations observations)
     {
-        long[] open = [.. order.Gaps.Where(g => sightings.MadeBy(g) is null)];
+        long[] open = [.. order.Gaps.Where(g => observations.WriterOf(g) is null)];
         long[] deadlines = [.. open.Select(order.Deadline)];
         foreach (UnknownWrite write in unknown.Where(u => u.Revision == 0))
         {
