@@ -41,7 +41,7 @@ public readonly record struct ShardRole(string? Noun, ReplicaRule Replicas)
     internal static readonly ShardRole Volume = new("volume", ReplicaRule.Elastic) { KeepsFiles = true };
 
     /// <summary>
-    /// True if it has all records of its keyspace, so one log orders them and one backup file (dump) holds them.
+    /// True if it is its keyspace's only data shard, so one log orders all records and one backup file holds them.
     /// </summary>
     public bool IsWhole { get; init; }
 

@@ -26,8 +26,8 @@ public sealed record RaftOptions
     public long MaxUncommittedBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// The maximum payload size of the committed entries in one Ready, which keeps each apply step short. Default: 1
-    /// MiB.
+    /// The maximum payload size of the committed entries in one Ready, which keeps each apply step short. A larger
+    /// entry is returned alone. Default: 1 MiB.
     /// </summary>
     public long MaxCommittedBytes { get; init; } = 1024 * 1024;
 

@@ -28,7 +28,7 @@ internal sealed class SleepWatch(ShardLoop loop)
     /// <summary>The peers that need keepalives for this loop's replicas. Any thread may read it.</summary>
     public ImmutableArray<NodeId> KeepalivePeers { get; private set; } = [];
 
-    /// <summary>How often a sleeping replica has closed its files. Any thread may read it.</summary>
+    /// <summary>The number of times that sleeping replicas have closed their files. Any thread may read it.</summary>
     public long Rested { get; set; }
 
     /// <summary>Ticks a replica from now on.</summary>
@@ -45,7 +45,10 @@ internal sealed class SleepWatch(ShardLoop loop)
         foreach (NodeId member in replica.Sleep.KeepalivePeers) { _keepalivePeers.Add(member); }
     }
 
-    /// <summary>Queues a sleeping replica for a flush. They are flushed one at a time, as there may be many.</summary>
+    /// <summary>
+    /// Queues a sleeping replica for a flush. There may be many, so the next flush starts when the previous one ends,
+    /// or after an election timeout.
+    /// </summary>
     public void FlushInTurn(Replica replica)
     {
         if (replica.Sleep.AwaitsFlush) { return; }
@@ -83,7 +86,8 @@ internal sealed class SleepWatch(ShardLoop loop)
     {
         foreach (Replica replica in _awake)
         {
-            // A learner cannot campaign. If its shard sleeps, the leader wakes when it hears this member again.
+            // Leaderless replicas send keepalives too, because a learner cannot campaign.
+            // If its shard sleeps, the leader wakes when it hears this member again.
             if (!replica.Peers.HasNoLeader) { continue; }
             AddKeepalivePeers(replica);
             if (replica.KnowsNoMembers) { _keepalivePeers.UnionWith(loop.Hearing.Known); }

@@ -4,7 +4,7 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The replies of applied commands. They wait until their effects are published. In the cluster group, they also wait
-/// until the first shard has followed a membership change (<see cref="Replica.HoldsReplies"/>).
+/// until the first shard has applied the same membership change (<see cref="Replica.HoldsReplies"/>).
 /// </summary>
 internal sealed class ReplyQueue(Replica replica)
 {
@@ -15,7 +15,9 @@ internal sealed class ReplyQueue(Replica replica)
 
     private readonly ByteWriter _bytes = new();
     private readonly List<(ProposeRequest Request, int Start, int Length)> _unpublished = [];
-    private readonly Queue<(ProposeRequest Request, byte[]? Reply)> _large = []; // Null: the caller has no memory.
+
+    // A reply is null if the caller has cancelled, or lacks the memory for it.
+    private readonly Queue<(ProposeRequest Request, byte[]? Reply)> _large = [];
     private readonly List<(ProposeRequest Request, byte[] Reply)> _held = [];
 
     /// <summary>True if a reply waits for the first shard.</summary>

@@ -4,8 +4,8 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Reduces the cost of ticks and heartbeats for a replica that is awake but has no work (is quiet). Raft and the
-/// shard's clock still get every tick, but its other components (parts) do not. A visit is the loop's processing of the
-/// replica in a flush. See Sleep.md.
+/// shard's clock still get every tick, but its other components (parts) do not. A visit is the event loop's processing
+/// of a replica that has pending work. See Sleep.md.
 /// </summary>
 internal sealed class ReplicaQuiet(
     ShardLoop loop, Replica replica, RaftCore raft, ReplicaClock clock, ReplicaReports reports, ReplicaCleanup cleanup,

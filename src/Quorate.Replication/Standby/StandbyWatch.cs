@@ -10,8 +10,8 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class StandbyWatch(NodeCore node)
 {
-    // An idle replica runs a ReadIndex round rarely enough that its shard can fall asleep, which takes one election
-    // timeout. The interval appears as lag, so it spans fewer timeouts if those are long.
+    // An idle replica spaces its ReadIndex rounds more than an election timeout apart, so that its shard can
+    // sleep. The interval appears as lag, so it spans fewer timeouts if those are long.
     private const int MinIdleTimeouts = 2;
     private const int MaxIdleTimeouts = 5;
     private const long IdleMilliseconds = 5000;
@@ -45,7 +45,7 @@ internal sealed class StandbyWatch(NodeCore node)
     /// <summary>The dependency queries to and from the other standby members.</summary>
     public RegionQuestions Questions { get; } = new(node);
 
-    /// <summary>Where the replicas of the region are, by this member's map.</summary>
+    /// <summary>The standby region's replica placement, according to the local map.</summary>
     public StandbyLayout Layout => (ReferenceEquals(_layout?.Map, node.Map)
         ? _layout
         : _layout = (node.Map, new(node.Map.Placements ?? PlacementTable.Empty, node.Keyspaces)))!.Value.Layout;
@@ -286,7 +286,8 @@ internal sealed class StandbyWatch(NodeCore node)
                 continue;
             }
 
-            // A leader wakes its replicas before it writes, so a sleeping one is as fresh as that node's last frame.
+            // A leader wakes its replicas before it writes, so a sleeping one is up to date as of the last frame from
+            // the leader's node.
             long? provenAt = replica.IsAsleep
                 ? now - node.SystemLoop.Hearing.SilenceOf(replica.PlaceOf(replica.Leader))
                 : replica.LastServedRound?.AskedAt;

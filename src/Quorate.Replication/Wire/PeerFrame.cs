@@ -15,7 +15,7 @@ internal enum PeerItem : byte
     Forward = 2,
 
     /// <summary>
-    /// The receiver of forwarded commands cannot propose them now, so their member must send them again.
+    /// The receiver of forwarded commands cannot propose them now, so the forwarding member must send them again.
     /// </summary>
     ForwardRefused = 3,
 
@@ -35,7 +35,7 @@ internal enum PeerItem : byte
     Greeting = 8,
 
     /// <summary>
-    /// The sender's <see cref="NodeLoad"/>. This and the later kinds are sent only once all members support them.
+    /// The sender's <see cref="NodeLoad"/>. It is sent only once all members support it.
     /// </summary>
     Load = 9,
 
@@ -54,7 +54,9 @@ internal enum PeerItem : byte
     /// </summary>
     GivenUp = 12,
 
-    /// <summary>Asks for the time, from <see cref="FeatureLevel.AgreedTime"/> on; body: own time varint.</summary>
+    /// <summary>
+    /// Asks for the time, from <see cref="FeatureLevel.AgreedTime"/> on. Body: the sender's monotonic time varint.
+    /// </summary>
     ClockQuestion = 13,
 
     /// <summary>Body: the question's time varint | wall clock varint | has agreed u8 | agreed time varint.</summary>
@@ -68,8 +70,8 @@ internal enum PeerItem : byte
 
     /// <summary>
     /// A <see cref="FactQuestion"/> or its answer. It is sent between standby members, once
-    /// <see cref="PlacementTable.SpreadsStandby"/> is set. Body: step u8 | shard varuint | the fact: entry u64, step
-    /// u8, driver u64, sequence u64 | the entry of a denial varuint.
+    /// <see cref="PlacementTable.SpreadsStandby"/> is set. Body: message type u8 | shard varuint | the fact: entry u64,
+    /// transaction step u8, driver u64, sequence u64 | the entry of a denial varuint.
     /// </summary>
     Question = 20,
 

@@ -166,7 +166,7 @@ internal sealed class RecordCache
         private readonly byte[] _ring = ByteArrays.AllocateUninitialized(bytes); // Unwritten pages take no memory.
         private readonly ulong[] _slots = new ulong[bytes / BytesPerSlot];
 
-        // For each 16th of the last four laps: an upper bound on the ReadAt of its records.
+        // For each 1/16 of the ring, over the last four passes: an upper bound on the ReadAt of its records.
         private readonly ulong[] _lastReads = new ulong[4 * SectorsPerLap];
         private long _end = 8; // The position of the next record. 0 means an empty slot.
         private int _lookups;
