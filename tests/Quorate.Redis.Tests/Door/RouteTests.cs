@@ -97,12 +97,12 @@ public sealed class RouteTests
     {
         Assert.True(_keyspace.TryFind(out _, out string objection), objection);
         Keyspace sharded = _keyspace.Sharded!;
-        BatchRunner runner = client.Session.Runner;
+        (BatchRunner runner, PendingBatch batch) = (client.Session.Runner, client.Session.Batch);
         var routes = new List<Route>();
         foreach (Arguments words in pipeline.Split('|').Select(RespClient.Words))
         {
             CommandSpec spec = CommandTable.Resolve(words)!;
-            while (!runner.TryAdd(spec, words, spec.IsReadOnly)) { EndBatch(); }
+            while (!batch.TryAdd(spec, words, spec.IsReadOnly)) { EndBatch(); }
         }
 
         EndBatch();
@@ -110,7 +110,7 @@ public sealed class RouteTests
 
         void EndBatch()
         {
-            routes.Add(runner.Router.Choose(sharded, runner.Batch, runner.IsWriting, out _));
+            routes.Add(runner.Router.Choose(sharded, batch.Commands, batch.IsWriting, out _));
             runner.Forget();
         }
     }

@@ -23,19 +23,14 @@ internal static partial class PlantedBugs
             "if (old.Type == KeyType.None) { Watches?.NoteCreated(this, entry); }", "") { Scenario = "redis" },
         new("a-pipeline-does-not-wait-for-its-answers", 0,
         [
-            new("BatchRunner.TryPrepare", "if (_isPolling ||", "if (IsWriting ||"),
+            new("BatchRunner.TryPrepare", "if (_batch.IsPolling ||", "if (_batch.IsWriting ||"),
             new("BatchRunner.RunAsync",
                 """
-                ProposeResult result = _firstWrite ?? await ProposeAsync(shard).ConfigureAwait(false);
-                _firstWrite = null;
-                if (MayRunWithoutGrowth(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
-                if (MayWait(result)) { result = await ProposeAsync(shard).ConfigureAwait(false); }
-                Times = result.Times;
-                if (result.Outcome != RequestOutcome.Done) { return LeaveOrFail(result.Outcome); }
+                ProposeResult answer = _firstWrite ?? await Log.ProposeBatchAsync(shard).ConfigureAwait(false);
                 """,
                 """
                 var underWay = new List<ValueTask<ProposeResult>>();
-                Batch.ForEach(words =>
+                _batch.Commands.ForEach(words =>
                 {
                     var alone = new CommandBatch();
                     alone.Add(words);
@@ -46,20 +41,23 @@ internal static partial class PlantedBugs
                 foreach (ValueTask<ProposeResult> next in underWay)
                 {
                     ProposeResult one = await next.ConfigureAwait(false);
-                    if (one.Outcome != RequestOutcome.Done) { return Fail(RequestOutcome.Unknown, 0); }
-                    if (!TakeReply(one.Reply.Span, out _)) { return false; }
+                    if (one.Outcome != RequestOutcome.Done) { return new(_replies.Fail(RequestOutcome.Unknown, 0)); }
+                    if (Log.Take(one.Reply.Span).Stop == LogStop.ReplyLost) { return new(false); }
                 }
 
-                if (underWay.Count > 0) { return true; }
-                ProposeResult result = await ProposeAsync(shard).ConfigureAwait(false);
+                if (underWay.Count > 0) { return BatchResult.Answered; }
+                ProposeResult answer = await Log.ProposeBatchAsync(shard).ConfigureAwait(false);
                 """),
         ]) { Scenario = "redis" },
-        new("shards-run-a-pipeline-in-parallel", 0, "BatchRunner.DispatchAsync",
-            "Route.InOrder => RunInOrderAsync(keyspace),",
+        new("shards-run-a-pipeline-in-parallel", 0, "BatchRunner.RunAsync",
+            "if (route == Route.InOrder) {",
             """
-            Route.InOrder => _specs.TrueForAll(static spec => spec.Name is "set" or "get")
-                ? ScatterAsync(keyspace, redirects: false)
-                : RunInOrderAsync(keyspace),
+            if (route == Route.InOrder && _batch.Specs.ToArray().All(static spec => spec.Name is "set" or "get"))
+            {
+                route = Route.Scatter;
+            }
+
+            if (route == Route.InOrder) {
             """) { Scenario = "slots" },
         new("a-scan-ignores-prepared-transactions", 0, "SettledViews.OpenAsync",
             "first ??= view.AppliedIndex", "first ??= LogIndex.Zero") { Scenario = "slots" },
@@ -95,7 +93,7 @@ internal static partial class PlantedBugs
                 "Quorate.Redis.Tests.PartTests.A_client_id_outlives_a_flush_a_split_and_a_backup",
                 "the Redis protocol has no client ids"),
         },
-        new("a-redis-read-ignores-a-lock", 0, "BatchRunner.TryReadView",
+        new("a-redis-read-ignores-a-lock", 0, "ViewRoute.Read",
             "reader.IsLinearizable = _isLinearizable;", "reader.IsLinearizable = _isLinearizable && clock < 0;")
         {
             Test = new(

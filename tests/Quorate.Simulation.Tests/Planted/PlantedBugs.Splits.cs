@@ -33,10 +33,15 @@ internal static partial class PlantedBugs
 
         // The new group has no records of what the old one has applied, so only what that has refused may be asked of it.
         new("a-command-that-the-old-group-has-done-is-asked-of-the-new-one", 0, "BatchRunner.RunAsync",
-            "if (!TakeReply(result.Reply.Span, out int part)) { return false; }",
+            "LogReply applied = Log.Take(answer.Reply.Span);",
             """
-            if (Batch.LastSlot is { } last && _keyspace.Node.Keyspaces.Find(shard)?.SlotsOf(shard).Last < last) { break; }
-            if (!TakeReply(result.Reply.Span, out int part)) { return false; }
+            if (_keyspace.Node.Keyspaces.Find(shard)?.SlotsOf(shard).Last < _batch.Commands.LastSlot)
+            {
+                result = RouteResult.WrongShard;
+                break;
+            }
+
+            LogReply applied = Log.Take(answer.Reply.Span);
             """) { Scenario = "splits" },
         new("growth-gives-all-data-to-all-members", 0, "PlacementBook.Follow",
             "bool isPlaced = Table.Find(shard) is not null;",

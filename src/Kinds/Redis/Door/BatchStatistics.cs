@@ -16,8 +16,8 @@ internal static class BatchStatistics
     public static void NoteBatch(RedisSession session, long begun, long microseconds, TimeSpan blocked)
     {
         RedisKeyspace keyspace = session.Keyspace;
-        ReadOnlySpan<CommandSpec> specs = session.Runner.Specs;
-        CallOutcome outcome = session.Runner.Refusal is null ? CallOutcome.Ok : CallOutcome.Unavailable;
+        ReadOnlySpan<CommandSpec> specs = session.Batch.Specs;
+        CallOutcome outcome = session.Replies.Refusal is null ? CallOutcome.Ok : CallOutcome.Unavailable;
         for (int i = 0; i < specs.Length;)
         {
             int first = i;
@@ -26,7 +26,7 @@ internal static class BatchStatistics
         }
 
         if (!specs.IsEmpty) { NoteRequest(session, begun, TimeSpan.FromMicroseconds(microseconds), blocked); }
-        NoteUses(session, session.Runner.Batch);
+        NoteUses(session, session.Batch.Commands);
         if (keyspace.SlowLog.Wants(microseconds)) { NoteSlowBatch(session, microseconds); }
     }
 
@@ -60,7 +60,7 @@ internal static class BatchStatistics
             if (at > 0) { CountError(session.Keyspace, replies[(at + 1)..]); }
         }
 
-        ReadOnlySpan<CommandSpec> specs = session.Runner.Specs;
+        ReadOnlySpan<CommandSpec> specs = session.Batch.Specs;
         foreach (int place in failed) { session.Keyspace.Counters[specs[specs.Length - count + place]].Fail(); }
     }
 
@@ -89,7 +89,7 @@ internal static class BatchStatistics
     });
 
     private static void NoteSlowBatch(RedisSession session, long microseconds) =>
-        session.Runner.Batch.ForEach(words => NoteSlow(session, words, microseconds));
+        session.Batch.Commands.ForEach(words => NoteSlow(session, words, microseconds));
 
     private static void NoteSlow(RedisSession session, Arguments words, long microseconds)
     {
@@ -102,13 +102,13 @@ internal static class BatchStatistics
     private static void NoteRequest(RedisSession session, long begun, TimeSpan took, TimeSpan blocked)
     {
         SlowRequests slow = session.Keyspace.SlowRequests;
-        if ((took >= RequestTimes.Slow || session.Runner.Refusal is not null) && slow.TryEnter())
+        if ((took >= RequestTimes.Slow || session.Replies.Refusal is not null) && slow.TryEnter())
         {
             slow.Recent.Add(Describe(session, took) with { Waits = new(default, blocked) });
         }
 
         // The protocol carries no trace context, so traces begin here.
-        if (slow.Traces is { } traces && traces.Wants(null, session.Runner.Times, out _))
+        if (slow.Traces is { } traces && traces.Wants(null, session.Replies.Times, out _))
         {
             traces.Add(Trace(session, begun, took));
         }
@@ -116,26 +116,26 @@ internal static class BatchStatistics
 
     private static SlowRequest Describe(RedisSession session, TimeSpan took)
     {
-        BatchRunner runner = session.Runner;
+        (PendingBatch batch, BatchReplies replies) = (session.Batch, session.Replies);
         byte[]? key = null;
-        CommandSpec spec = runner.Specs[0]; // The others were as slow.
+        CommandSpec spec = batch.Specs[0]; // The others were as slow.
 
         // The dashboard's users are not this keyspace's, so they see only keys that every client may see.
         if (session.User is { Name: AccessUser.Default, IsOpen: true })
         {
-            runner.Batch.ForEach(words => key ??= KeyOf(spec, words));
+            batch.Commands.ForEach(words => key ??= KeyOf(spec, words));
         }
 
-        string call = runner.Specs.Length == 1 ? spec.Name : $"{spec.Name} and {runner.Specs.Length - 1} more";
+        string call = batch.Specs.Length == 1 ? spec.Name : $"{spec.Name} and {batch.Specs.Length - 1} more";
         return new SlowRequest(
-            "redis", call, key ?? [], took, runner.Refusal ?? "ok", session.Address, session.UserName, runner.Times);
+            "redis", call, key ?? [], took, replies.Refusal ?? "ok", session.Address, session.UserName, replies.Times);
     }
 
     // By OpenTelemetry's conventions for Redis (semantic conventions 1.45, "Redis").
     private static TracedRequest Trace(RedisSession session, long begun, TimeSpan took)
     {
-        ReadOnlySpan<CommandSpec> specs = session.Runner.Specs;
-        string? refusal = session.Runner.Refusal;
+        ReadOnlySpan<CommandSpec> specs = session.Batch.Specs;
+        string? refusal = session.Replies.Refusal;
         string name = specs[0].Name.ToUpperInvariant().Replace('|', ' ');
         string operation = specs.Length == 1 ? name
             : specs.ContainsAnyExcept(specs[0]) ? "PIPELINE" : $"PIPELINE {name}";

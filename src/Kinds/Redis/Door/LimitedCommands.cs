@@ -23,8 +23,8 @@ internal static class LimitedCommands
         if (!mayWait) { throttle.Count(requests: 1, session.RequestBytes); }
         else if (!IsHealthCheck(words))
         {
-            bool isLong = throttle.Limits.BytesPerSecond is > 0 and var rate && !session.Runner.IsWriting
-                && session.Runner.Batch.Count >= Math.Clamp(rate / BytesPerBatchedRead, 1, MaxBatchedReads);
+            bool isLong = throttle.Limits.BytesPerSecond is > 0 and var rate && !session.Batch.IsWriting
+                && session.Batch.Count >= Math.Clamp(rate / BytesPerBatchedRead, 1, MaxBatchedReads);
             if (isLong && !await TryFinishAsync(session, words).ConfigureAwait(false)) { return; }
             ThrottleTurn turn = throttle.Admit(session.RequestBytes);
             if (turn.MustWait)

@@ -223,7 +223,7 @@ internal static class RedisConnection
                 buffer.Consume(length);
                 received += length;
                 bool isSettled = buffer.TrySettle(length);
-                int kept = session.Runner.HeldBytes + session.Transaction.Bytes + length;
+                int kept = session.Batch.HeldBytes + session.Transaction.Bytes + length;
                 if (!buffer.TryKeep(kept)) { await buffer.KeepAsync(kept, stops).ConfigureAwait(false); }
                 (session.RequestBytes, session.HasMoreInput) = (length, buffer.Length > 0);
                 if (parser.Words.Count == 0) { continue; }
@@ -243,7 +243,7 @@ internal static class RedisConnection
             if (session.TryBeginBatch())
             {
                 BatchRunner runner = session.Runner;
-                if (runner.IsWriting) { runner.Accept(await runner.ProposeFirstAsync().ConfigureAwait(false)); }
+                if (session.Batch.IsWriting) { runner.Accept(await runner.ProposeFirstAsync().ConfigureAwait(false)); }
                 else { runner.Accept(await runner.ReadFirstAsync().ConfigureAwait(false)); }
             }
 

@@ -52,6 +52,8 @@ internal sealed class RedisSession
         _reply = new ReplyWriter(_bytes);
         Access = new SessionAccess(this);
         Audit = new SessionAudit(this);
+        Batch = new PendingBatch(this);
+        Replies = new BatchReplies(this, _reply);
         Runner = new BatchRunner(this, _reply);
         Transaction = new SessionTransaction(this, _reply);
         Subscriptions = new SessionSubscriptions(this);
@@ -72,7 +74,13 @@ internal sealed class RedisSession
     /// <summary>Records its batches in the audit log.</summary>
     public SessionAudit Audit { get; }
 
-    /// <summary>Collects and runs its commands for the machine.</summary>
+    /// <summary>The commands for the state machine that it has collected.</summary>
+    public PendingBatch Batch { get; }
+
+    /// <summary>Writes the errors and the early replies of its batches.</summary>
+    public BatchReplies Replies { get; }
+
+    /// <summary>Runs its batches.</summary>
     public BatchRunner Runner { get; }
 
     /// <summary>Its queued commands and watched keys.</summary>
@@ -155,6 +163,9 @@ internal sealed class RedisSession
     /// <summary>READONLY: its reads are those of a session, which this node answers by itself if it has what was seen already.</summary>
     public bool ReadsHere { get; set; }
 
+    /// <summary>True if the next read must be linearizable, because it is unknown what the client has seen.</summary>
+    public bool NeedsLinearizableRead { get; set; }
+
     /// <summary>True after REPLCONF RDB-ONLY 1, without which SYNC is refused.</summary>
     public bool WantsSnapshot { get; set; }
 
@@ -226,7 +237,7 @@ internal sealed class RedisSession
     /// <summary>True if the client gets pushed messages.</summary>
     public bool Listens => IsSubscribed || Tracking.Mode is not null || Keyspace.Monitors.Has(this);
 
-    private bool OwesReplies => Runner.Batch.Count > 0 || Transaction.HeldReplies > 0;
+    private bool OwesReplies => Batch.Count > 0 || Transaction.HeldReplies > 0;
 
     /// <summary>True if CLIENT PAUSE WRITE holds a command back.</summary>
     /// <param name="spec">The command.</param>
@@ -304,7 +315,7 @@ internal sealed class RedisSession
     {
         bool isRead = (spec.IsReadOnly && !spec.HasAny(CommandTraits.Scripting)) ||
             (spec.HasAny(CommandTraits.WritesOnlyWithStore) && !words.Has("STORE"u8));
-        return Runner.TryAdd(spec, words, isRead) ? default : TakeLaterAsync(spec, words, isWriting: !isRead);
+        return Batch.TryAdd(spec, words, isRead) ? default : TakeLaterAsync(spec, words, isWriting: !isRead);
     }
 
     /// <summary>
@@ -313,8 +324,8 @@ internal sealed class RedisSession
     /// </summary>
     public bool TryBeginBatch()
     {
-        if (Runner.Batch.Count == 0 || (Runner.HasWritten && !Keyspace.Blocked.IsSettled)
-            || (Runner.IsWriting && !Keyspace.Evictor.IsSettled) || !Runner.TryPrepare())
+        if (Batch.Count == 0 || (Runner.HasWritten && !Keyspace.Blocked.IsSettled)
+            || (Batch.IsWriting && !Keyspace.Evictor.IsSettled) || !Runner.TryPrepare())
         {
             return false;
         }
@@ -328,13 +339,13 @@ internal sealed class RedisSession
     {
         Transaction.FollowsExec = false;
         return Transaction.HeldReplies > 0 ? FinishHeldAsync()
-            : Runner.Batch.Count > 0 ? FinishAsync(before: null)
+            : Batch.Count > 0 ? FinishAsync(before: null)
             : Subscriptions.IsRegistering ? Subscriptions.RegisterAsync()
             : default;
     }
 
     /// <summary>Runs the batch, if there is one. The replies of a transaction behind it are still held back.</summary>
-    public ValueTask FinishBatchAsync() => Runner.Batch.Count > 0 ? FinishAsync(before: null) : default;
+    public ValueTask FinishBatchAsync() => Batch.Count > 0 ? FinishAsync(before: null) : default;
 
     /// <summary>The client is gone, or to be forgotten.</summary>
     public void End()
@@ -453,7 +464,7 @@ internal sealed class RedisSession
         }
         else if (client.TakesJobs && ReceivedAt - _jobAskedAt >= JobTransitMilliseconds)
         {
-            client.TakesJobs = Runner.Batch.Count > 0 || Output.Waiting > 0 || client.IsBlocked;
+            client.TakesJobs = Batch.Count > 0 || Output.Waiting > 0 || client.IsBlocked;
         }
     }
 
@@ -479,12 +490,12 @@ internal sealed class RedisSession
     {
         await FinishBatchAsync().ConfigureAwait(false);
         if (Handover.HasEnded(words)) { return; }
-        Runner.Add(spec, words, isWriting);
+        Batch.Add(spec, words, isWriting);
     }
 
     private async ValueTask JoinBatchAsync()
     {
-        if (!Runner.HasRoomForTransaction(Transaction.Bytes)) { await FinishAsync(before: null).ConfigureAwait(false); }
+        if (!Batch.HasRoomForTransaction(Transaction.Bytes)) { await FinishAsync(before: null).ConfigureAwait(false); }
         if (!IsClosing) { Transaction.JoinBatch(); }
     }
 
@@ -516,7 +527,7 @@ internal sealed class RedisSession
         }
 
         await Keyspace.AdmitNewcomersAsync(spec, words).ConfigureAwait(false);
-        Runner.Add(spec, words, isWriting: !spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting));
+        Batch.Add(spec, words, isWriting: !spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting));
         _isChoosingEvents = spec.HasAny(CommandTraits.ChangesSettings) && words.Has("notify-keyspace-events"u8);
         bool configures = spec.HasAny(CommandTraits.ChangesSettings | CommandTraits.ChangesUsers);
         await FinishAsync(configures ? Keyspace.RefreshEverywhereAsync : null).ConfigureAwait(false);
@@ -551,7 +562,7 @@ internal sealed class RedisSession
         ReadResult read = await Keyspace.Node.ReadAsync(first, ReadLevel.Linearizable).ConfigureAwait(false);
         if (read.View is not { } view)
         {
-            Runner.Fail(read.Outcome, replies: 1);
+            Replies.Fail(read.Outcome, replies: 1);
             return false;
         }
 
@@ -559,8 +570,8 @@ internal sealed class RedisSession
         using (view) { now = Settings.Read(view, Settings.MaxMemory); }
         var same = new Arguments();
         same.Set([.. new[] { "CONFIG", "SET", Settings.MaxMemory, now }.Select(System.Text.Encoding.ASCII.GetBytes)]);
-        Runner.Add(spec, same, isWriting: true);
-        bool isDone = await Runner.RunAsync().ConfigureAwait(false);
+        Batch.Add(spec, same, isWriting: true);
+        bool isDone = (await Runner.RunAsync().ConfigureAwait(false)).IsAnswered;
         Runner.Forget();
         if (!isDone || _bytes.Written.StartsWith("-"u8)) { return false; }
         _bytes.Clear();
@@ -572,14 +583,14 @@ internal sealed class RedisSession
     {
         _isChoosingEvents = false;
         return _bytes.Written.StartsWith("-"u8) || await Keyspace.Messages.TryConfigureAsync().ConfigureAwait(false)
-            || Runner.Fail(RequestOutcome.Unknown, replies: 0);
+            || Replies.Fail(RequestOutcome.Unknown, replies: 0);
     }
 
     private void BeginBatch()
     {
-        Runner.HasWritten = Runner.IsWriting;
+        Runner.HasWritten = Batch.IsWriting;
         Audit.Begin();
-        Tracking.Begin(Runner.Batch);
+        Tracking.Begin(Batch.Commands);
         (_batchBegun, _blockedBeforeBatch) = (Stopwatch.GetTimestamp(), Output.Client.BlockedTime);
     }
 
@@ -589,23 +600,23 @@ internal sealed class RedisSession
         if (!Runner.HasFirstAnswer)
         {
             await Runner.WaitForWokenAsync().ConfigureAwait(false);
-            if (Runner.IsWriting) { await Keyspace.Evictor.SettleAsync().ConfigureAwait(false); }
+            if (Batch.IsWriting) { await Keyspace.Evictor.SettleAsync().ConfigureAwait(false); }
             BeginBatch();
         }
 
-        bool isDone = await Runner.RunAsync().ConfigureAwait(false);
+        bool isDone = (await Runner.RunAsync().ConfigureAwait(false)).IsAnswered;
         long microseconds = (long)Stopwatch.GetElapsedTime(_batchBegun).TotalMicroseconds;
         BatchStatistics.NoteBatch(this, _batchBegun, microseconds, Output.Client.BlockedTime - _blockedBeforeBatch);
         if (isDone)
         {
             BatchStatistics.CountFailures(this, _bytes.Written);
-            Runner.CountReceivers();
+            Replies.CountReceivers();
             Audit.End(_bytes.Written);
         }
         else { Audit.Abandon(); }
 
-        if (Runner.Refusal is not null) { NoteOmitted(); }
-        (CommandBatch? returned, int ran) = (Runner.TakeReturned(), Runner.Batch.Count);
+        if (Replies.Refusal is not null) { NoteOmitted(); }
+        (CommandBatch? returned, int ran) = (Batch.TakeReturned(), Batch.Count);
         Runner.Forget();
         if (!isDone && Handover.IsLeaving) { returned?.ForEach(Handover.Keep); }
         if (!isDone) { return; }

@@ -14,7 +14,7 @@ internal static class ReturnedCommands
     /// <param name="ran">The number of commands that ran before them.</param>
     public static async ValueTask RunAsync(RedisSession session, CommandBatch commands, int ran)
     {
-        (BatchRunner runner, ClientPause pause) = (session.Runner, session.Keyspace.Pause);
+        (PendingBatch batch, ClientPause pause) = (session.Batch, session.Keyspace.Pause);
 
         // The batches start small and double. Otherwise each large read would put the whole rest into the log again.
         int maxCount = 2 * Math.Max(1, ran);
@@ -25,9 +25,9 @@ internal static class ReturnedCommands
             commands.Read(ref offset, words);
             CommandSpec spec = CommandTable.Resolve(words)!;
             bool isTransaction = PipelinedTransaction.Begins(words);
-            bool isFull = runner.Batch.Count >= maxCount;
+            bool isFull = batch.Count >= maxCount;
             if (isFull) { maxCount *= 2; }
-            if (isFull || pause.IsOn || (isTransaction && !runner.HasRoomForTransaction(bytes: 0)))
+            if (isFull || pause.IsOn || (isTransaction && !batch.HasRoomForTransaction(bytes: 0)))
             {
                 await session.FinishBatchAsync().ConfigureAwait(false);
             }
@@ -40,7 +40,7 @@ internal static class ReturnedCommands
             }
 
             bool isFollowed = offset < commands.Length;
-            if (isTransaction) { runner.AddTransaction(ReadQueued(commands, ref offset)); }
+            if (isTransaction) { batch.AddTransaction(ReadQueued(commands, ref offset)); }
             else if (WaitTime.Of(spec, words) is not null)
             {
                 await session.Blocking.TakeAsync(spec, words, isFollowed, mayJoin: !isFirst).ConfigureAwait(false);

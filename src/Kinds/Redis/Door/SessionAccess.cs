@@ -80,7 +80,7 @@ internal sealed class SessionAccess(RedisSession session)
                 .ConfigureAwait(false);
             if (read.View is not { } view)
             {
-                session.Runner.Fail(read.Outcome, replies: 1);
+                session.Replies.Fail(read.Outcome, replies: 1);
                 return false;
             }
 
@@ -108,7 +108,7 @@ internal sealed class SessionAccess(RedisSession session)
             }
             catch (PasswordsBusyException)
             {
-                session.Runner.Fail(RequestOutcome.TooBusy, replies: 1);
+                session.Replies.Fail(RequestOutcome.TooBusy, replies: 1);
                 return false;
             }
 

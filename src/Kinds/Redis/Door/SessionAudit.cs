@@ -51,8 +51,8 @@ internal sealed class SessionAudit(RedisSession session)
     {
         if (!session.Keyspace.Audit.IsOn) { return; }
         (_specs ??= []).Clear();
-        _specs.AddRange(session.Runner.Specs);
-        Inspect(session.Runner.Batch);
+        _specs.AddRange(session.Batch.Specs);
+        Inspect(session.Batch.Commands);
     }
 
     /// <summary>Notes a transaction that is about to run by itself.</summary>

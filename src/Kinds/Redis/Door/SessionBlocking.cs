@@ -65,8 +65,8 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
     /// <param name="isFollowed">True if the client has sent more behind it.</param>
     /// <param name="mayJoin">False if it must run by itself.</param>
     public ValueTask TakeAsync(CommandSpec spec, Arguments words, bool isFollowed, bool mayJoin) =>
-        mayJoin && spec.IsPoll && (isFollowed || session.Runner.Batch.Count > 0) && !_awaitsData && !IsInputAbandoned
-        && session.Runner.TryAddBlockingPop(spec, words)
+        mayJoin && spec.IsPoll && (isFollowed || session.Batch.Count > 0) && !_awaitsData && !IsInputAbandoned
+        && session.Batch.TryAddBlockingPop(spec, words)
             ? default
             : RunAsync(spec, words, isFollowed);
 
@@ -120,10 +120,10 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
                 break;
             }
 
-            runner.AddBlocking(spec, words, waiter.ExpectsWork);
-            session.Tracking.Begin(runner.Batch);
+            session.Batch.AddBlocking(spec, words, waiter.ExpectsWork);
+            session.Tracking.Begin(session.Batch.Commands);
             long begun = Stopwatch.GetTimestamp();
-            bool isDone = await runner.RunAsync().ConfigureAwait(false);
+            bool isDone = (await runner.RunAsync().ConfigureAwait(false)).IsAnswered;
             microseconds = (long)Stopwatch.GetElapsedTime(begun).TotalMicroseconds;
             runner.Forget();
             if (!isDone && !session.Handover.IsLeaving) { AuditedCommands.Record(session, spec, words, reply: []); }
@@ -236,7 +236,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             if (isDone && !answer.Value.IsEmpty) { return WordsOf(answer.Value); }
             if (isDone && await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
             if (session.TryLeave()) { session.Handover.Keep(command); }
-            else if (isDone ? Refuse(CommandSlot.Elsewhere) : session.Runner.Fail(answer.Outcome, replies: 1))
+            else if (isDone ? Refuse(CommandSlot.Elsewhere) : session.Replies.Fail(answer.Outcome, replies: 1))
             {
                 session.Send();
             }
@@ -285,12 +285,13 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
                 session.Database, session.Protocol, words, command.WrittenMemory);
             var result = await _keyspace.ShardClient.QueryAsync(group.Shard, query, stop: session.Gone)
                 .ConfigureAwait(false);
-            if (!result.IsDone) { return session.Runner.Fail(result.Outcome, replies: 1); }
-            if (!session.Runner.TakeReply(result.Value.Span, out _)) { return false; }
-            if (session.Runner.IsLocked)
+            if (!result.IsDone) { return session.Replies.Fail(result.Outcome, replies: 1); }
+            LogStop stop = session.Runner.Log.Take(result.Value.Span).Stop;
+            if (stop == LogStop.ReplyLost) { return false; }
+            if (stop == LogStop.Locked)
             {
-                if (await session.Runner.WaitForLockAsync(group.Shard).ConfigureAwait(false)) { continue; }
-                return Refuse(BatchRunner.Locked);
+                if (await session.Runner.Log.WaitForLockAsync(group.Shard).ConfigureAwait(false)) { continue; }
+                return Refuse(BatchReplies.Locked);
             }
 
             if (held > 0 && left() > 0 && WaitTime.FoundNothing(_bytes.Written))
@@ -299,7 +300,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
                 continue;
             }
 
-            if (!session.Runner.IsElsewhere) { return true; }
+            if (stop != LogStop.WrongShard) { return true; }
             if (await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
             return Refuse(CommandSlot.Elsewhere);
         }

@@ -140,7 +140,7 @@ internal sealed class SessionHandover(RedisSession session)
         session.Select(reader.U8());
         session.Protocol = reader.U8();
         session.ReadsHere = reader.Bool();
-        session.Runner.ForgetSeen();
+        session.NeedsLinearizableRead = true;
         session.IsMute = reader.Bool();
         session.Skipped = reader.Count(int.MaxValue);
         (session.Name, session.LibraryName, session.LibraryVersion) = (reader.Text(), reader.Text(), reader.Text());

@@ -60,9 +60,9 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     /// <summary>Begins to queue without a reply, if MULTI comes within a pipeline.</summary>
     public bool TryBeginHeld()
     {
-        if ((session.Runner.Batch.Count == 0 && !FollowsExec) || IsOpen || Watched > 0 || session.Skipped > 0
+        if ((session.Batch.Count == 0 && !FollowsExec) || IsOpen || Watched > 0 || session.Skipped > 0
             || session.Tracking.Mode?.Caching is not null || _keyspace.Node.Level < FeatureLevel.FifthRelease
-            || session.Runner.HasBlockingPops)
+            || session.Batch.HasBlockingPops)
         {
             return false;
         }
@@ -74,7 +74,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     /// <summary>Does EXEC by adding the transaction to the batch, which writes all its replies.</summary>
     public void JoinBatch()
     {
-        session.Runner.AddTransaction(_open!.Batch);
+        session.Batch.AddTransaction(_open!.Batch);
         (_open, HeldReplies) = (null, 0);
     }
 
@@ -295,10 +295,10 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         session.Tracking.Begin(batch, isTransaction: true);
         BatchStatistics.NoteUses(session, batch);
         if (isAcross
-            || !await session.Runner.TryRunTransactionAsync(batch, isRouted ? slot : null).ConfigureAwait(false))
+            || !await session.Runner.Exec.TryRunInSlotAsync(batch, isRouted ? slot : null).ConfigureAwait(false))
         {
             if (!isRouted && CrossSlotRunner.Serves(session)) { _keyspace.RecentScripts.Note(batch); }
-            await session.Runner.RunAcrossSlotsAsync(batch, batch.ReadWatched()).ConfigureAwait(false);
+            await session.Runner.Exec.RunAcrossSlotsAsync(batch, batch.ReadWatched()).ConfigureAwait(false);
         }
 
         session.Audit.EndTransaction(_bytes.Written);
@@ -370,7 +370,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
                 if (found.Outcome != RequestOutcome.NoShard || !session.TryLeave())
                 {
                     FailWatch(words);
-                    session.Runner.Fail(found.Outcome, replies: 1);
+                    session.Replies.Fail(found.Outcome, replies: 1);
                 }
 
                 session.Handover.HasEnded(words);
@@ -396,7 +396,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
             byte[] name = (_keyspace.Node.Level >= FeatureLevel.AtomicRedis ? "watch"u8 : "exists"u8).ToArray();
             var look = new Arguments();
             look.Set([.. Enumerable.Range(0, keys.Count).Select(i => i == 0 ? name : keys[i].ToArray())]);
-            await session.Runner.RunOwnAsync(look).ConfigureAwait(false);
+            string? refusal = await session.Runner.RunOwnAsync(look).ConfigureAwait(false);
             if (session.IsClosing)
             {
                 session.Handover.ForgetKept(); // The next member gets WATCH itself, not the door's own command.
@@ -404,9 +404,9 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
                 return false;
             }
 
-            if (session.Runner.Refusal != BatchRunner.Locked) { continue; }
+            if (refusal != BatchReplies.Locked) { continue; }
             FailWatch(words);
-            reply.Error(BatchRunner.Locked);
+            reply.Error(BatchReplies.Locked);
             return false;
         }
     }

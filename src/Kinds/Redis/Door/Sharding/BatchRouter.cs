@@ -1,10 +1,11 @@
 using Quorate.Core;
 using Quorate.Raft;
 using Quorate.Redis.Machine;
+using Quorate.Replication;
 
 namespace Quorate.Redis.Door;
 
-/// <summary>Decides which <see cref="Route"/> the commands of a session take.</summary>
+/// <summary>Decides which <see cref="Route"/> the commands of a session take, and prepares them for it.</summary>
 /// <param name="session">The session.</param>
 internal sealed class BatchRouter(RedisSession session)
 {
@@ -29,7 +30,7 @@ internal sealed class BatchRouter(RedisSession session)
         shard = first.Shard;
 
         // A cluster client's transaction follows other commands only if they were collected before a conversion.
-        if (!session.IsCluster || first.IsTransaction || session.Runner.HasTransactions)
+        if (!session.IsCluster || first.IsTransaction || session.Batch.HasTransactions)
         {
             return isOneStep ? first.Route : Route.InOrder;
         }
@@ -48,6 +49,25 @@ internal sealed class BatchRouter(RedisSession session)
         Words.Clear(default);
         return units;
     }
+
+    /// <summary>Prepares a batch for the shard that runs all of it. Only the first shard knows the users.</summary>
+    public ShardId Address(CommandBatch batch, in KeyspaceGroup to, ShardId first)
+    {
+        batch.TellsUser = to.Shard != first;
+        batch.LastSlot = KeyRouting.LastSlotOf(session.Keyspace, to);
+        return to.Shard;
+    }
+
+    /// <summary>Copies the subscriber counts to all shards if the batch needs them. Returns an error or null.</summary>
+    /// <remarks>A cluster client's script or transaction counts its receivers in the shard of its keys.</remarks>
+    public async ValueTask<string?> CopySubscriptionsAsync(CommandBatch batch) =>
+        session.IsCluster && session.Keyspace.Subscriptions.LacksCopies && batch.First(batch.Count).Exists(MayCount)
+        && !await session.Keyspace.Subscriptions.TryCopyAsync().ConfigureAwait(false)
+            ? session.Replies.Explain(RequestOutcome.NoLeader)
+            : null;
+
+    private static bool MayCount(Arguments words) =>
+        CommandTable.Resolve(words) is { } spec && (spec.Name == "publish" || ScriptRoutes.Concerns(spec));
 
     private PipelineUnit ReadUnit(Keyspace keyspace, CommandBatch batch, ref int offset)
     {

@@ -6,9 +6,7 @@ internal enum Route : byte
     /// <summary>One shard runs the whole batch, as in a keyspace without shards. Example: <c>GET a</c>.</summary>
     OneShard,
 
-    /// <summary>
-    /// <see cref="CrossSlotRunner"/> runs one command or transaction. Example: <c>MGET a b</c>.
-    /// </summary>
+    /// <summary><see cref="DraftRoute"/> runs one command or transaction. Example: <c>MGET a b</c>.</summary>
     CrossSlot,
 
     /// <summary>The same for a command about every shard, such as <c>DBSIZE</c>. At a limit, it is scattered.</summary>

@@ -23,7 +23,7 @@ internal sealed class CrossSlotJob
             UsesAllShards |= spec.Keys.IsEmpty && spec.Spread is not (SpreadForm.Whole or SpreadForm.First);
             MayWrite |= RedisSession.MayWrite(spec, words, view: null);
             IsSimple &= IsSimpleCommand(spec);
-            IsBrief &= draft.User.IsFast(spec) && (count += words.Count) <= BatchRunner.MaxBrief;
+            IsBrief &= draft.User.IsFast(spec) && (count += words.Count) <= PendingBatch.MaxBrief;
         }
 
         IsReaderScript = HasScripts && draft.User.OnlyReads;

@@ -47,7 +47,7 @@ internal sealed class CrossSlotRunner(RedisSession session)
     public async ValueTask<bool> RunAsync(Arguments words, ReplyWriter reply)
     {
         (CommitResult result, int slot) = await RunJobAsync([words], watched: null, reply).ConfigureAwait(false);
-        if (result.Status == TransactionStatus.Unknown) { return session.Runner.Fail(RequestOutcome.Unknown, 0); }
+        if (result.Status == TransactionStatus.Unknown) { return session.Replies.Fail(RequestOutcome.Unknown, 0); }
         CommandSpec spec = CommandTable.Resolve(words)!;
         bool isScript = ScriptRoutes.Concerns(spec);
         if (result.Status != TransactionStatus.Done)
@@ -71,7 +71,7 @@ internal sealed class CrossSlotRunner(RedisSession session)
     {
         (CommitResult result, _) = await RunJobAsync(batch.First(batch.Count), watched, reply).ConfigureAwait(false);
         if (result.IsWatchBroken) { reply.NullArray(); }
-        else if (result.Status == TransactionStatus.Unknown) { session.Runner.Fail(RequestOutcome.Unknown, 0); }
+        else if (result.Status == TransactionStatus.Unknown) { session.Replies.Fail(RequestOutcome.Unknown, 0); }
         else if (result.IsAtLimit) { reply.Error($"EXECABORT Transaction discarded because of: {result.Error}"); }
         else if (result.Status != TransactionStatus.Done)
         {

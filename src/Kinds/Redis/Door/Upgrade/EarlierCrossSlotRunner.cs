@@ -49,7 +49,7 @@ internal sealed class EarlierCrossSlotRunner(RedisSession session, ReplyWriter r
                     watched is null ? result.Error : $"EXECABORT Transaction discarded because of: {result.Error}");
                 return true;
             case TransactionStatus.Unknown:
-                return session.Runner.Fail(RequestOutcome.Unknown, replies: 0);
+                return session.Replies.Fail(RequestOutcome.Unknown, replies: 0);
             default:
                 reply.Error(result.Error);
                 return true;

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Quorate.Core;
 using Quorate.Doors.Common;
@@ -6,128 +5,36 @@ using Quorate.Doors.Transactions;
 using Quorate.Node;
 using Quorate.Redis.Machine;
 using Quorate.Replication;
-using Quorate.StateMachines.Transactions;
 
 namespace Quorate.Redis.Door;
 
-// The routes of a sharded keyspace. A method that runs commands returns false if their outcome is unknown.
-internal sealed partial class BatchRunner
+/// <summary>
+/// <see cref="Route.Scatter"/> and <see cref="Route.Redirect"/>: the shards run their parts of a batch in parallel.
+/// </summary>
+/// <remarks>A method that runs commands returns false if their outcome is unknown.</remarks>
+/// <param name="session">The session.</param>
+/// <param name="reply">Gets the merged replies.</param>
+/// <param name="log">The session's log route, whose rules also apply to the parts that write.</param>
+/// <param name="views">The session's view route, whose rules also apply to the parts that read.</param>
+internal sealed class ScatterRoute(RedisSession session, ReplyWriter reply, LogRoute log, ViewRoute views)
 {
     private static readonly TimeSpan OverdrawnPause = TimeSpan.FromMilliseconds(100);
 
-    private bool ScriptsMayCrossSlots => _hasScripts && CrossSlotRunner.Drafts(session);
+    private readonly RedisKeyspace _keyspace = session.Keyspace;
+    private readonly PendingBatch _batch = session.Batch;
+    private readonly BatchReplies _replies = session.Replies;
 
-    // RunAsync takes Route.OneShard itself, with the code that serves a keyspace without shards.
-    private ValueTask<bool> DispatchAsync(Route route, Keyspace keyspace) => route switch
+    /// <summary>Runs the batch and writes its replies.</summary>
+    /// <param name="keyspace">The sharded keyspace.</param>
+    /// <param name="redirects">True if a command gets MOVED when another member is the master of its slot.</param>
+    public async ValueTask<bool> RunAsync(Keyspace keyspace, bool redirects)
     {
-        Route.CrossSlot => RunCrossSlotAsync(),
-        Route.AllShards => RunInAllShardsAsync(keyspace),
-        Route.InOrder => RunInOrderAsync(keyspace),
-        Route.Scatter => ScatterAsync(keyspace, redirects: false),
-        Route.Redirect => ScatterAsync(keyspace, redirects: true),
-        Route.EarlierCrossSlot => EarlierCrossSlot.RunAsync(Batch, watched: null),
-        _ => throw new UnreachableException(),
-    };
-
-    // Prepares a batch for the shard that runs all of it. Only the first shard knows the users.
-    private ShardId Address(CommandBatch batch, in KeyspaceGroup to, ShardId first)
-    {
-        batch.TellsUser = to.Shard != first;
-        batch.LastSlot = KeyRouting.LastSlotOf(_keyspace, to);
-        return to.Shard;
-    }
-
-    // Answers a batch whose user the first shard has not confirmed.
-    private bool RefuseUser(string error)
-    {
-        if (error == OutcomeErrors.NoShard) { return LeaveOrFail(RequestOutcome.NoShard); }
-        RefuseAll(error, Batch.Count);
-        return true;
-    }
-
-    // A cluster client's script or transaction counts the receivers of its messages in the shard of its keys.
-    private async ValueTask<string?> CopyErrorAsync(CommandBatch batch) =>
-        session.IsCluster && _keyspace.Subscriptions.LacksCopies && batch.First(batch.Count).Exists(MayCount)
-        && !await _keyspace.Subscriptions.TryCopyAsync().ConfigureAwait(false)
-            ? Explain(RequestOutcome.NoLeader)
-            : null;
-
-    private static bool MayCount(Arguments words) =>
-        CommandTable.Resolve(words) is { } spec && (spec.Name == "publish" || ScriptRoutes.Concerns(spec));
-
-    private async ValueTask LoadScriptsAsync()
-    {
-        if (_hasUnnotedScripts) { _keyspace.RecentScripts.Note(Batch); }
-        (_callsUnloadedScript, _hasUnnotedScripts) = (false, false);
-        foreach (Arguments words in Batch.First(Batch.Count))
-        {
-            await _keyspace.RecentScripts.LoadAsync(_keyspace, words, session.Access.Caller).ConfigureAwait(false);
-        }
-    }
-
-    private async ValueTask<bool> RunCrossSlotAsync()
-    {
-        if (await RunFirstAcrossAsync(hasCrossed: false).ConfigureAwait(false) == 0) { return false; }
-        ForgetUnreadScriptKeys();
-        return true;
-    }
-
-    // Runs the first command or transaction as a draft. Returns the number of its commands; 0 for an unknown outcome.
-    private async ValueTask<int> RunFirstAcrossAsync(bool hasCrossed)
-    {
-        (var words, int offset) = (new Arguments(), 0);
-        Batch.Read(ref offset, words);
-        if (!PipelinedTransaction.Begins(words))
-        {
-            if (hasCrossed) { _keyspace.Scripts.NoteCrossed(words); }
-            return await CrossSlot.RunAsync(words, reply).ConfigureAwait(false) && !session.IsClosing ? 1 : 0;
-        }
-
-        var queued = new CommandBatch();
-        for (Batch.Read(ref offset, words); !PipelinedTransaction.Ends(words); Batch.Read(ref offset, words))
-        {
-            if (hasCrossed && ScriptRoutes.Concerns(CommandTable.Resolve(words)!))
-            {
-                _keyspace.Scripts.NoteCrossed(words);
-            }
-
-            queued.Add(words);
-        }
-
-        PipelinedTransaction.WriteQueued(reply, queued.Count);
-        await CrossSlot.RunTransactionAsync(queued, watched: [], reply).ConfigureAwait(false);
-        return session.IsClosing ? 0 : queued.Count + 2;
-    }
-
-    private async ValueTask<bool> RunInAllShardsAsync(Keyspace keyspace)
-    {
-        // A key that one shard has is a right answer to RANDOMKEY. Only the answer that none exists needs one moment.
-        if (_specs[^1].Spread == SpreadForm.Any)
-        {
-            if (!await ScatterAsync(keyspace, redirects: false).ConfigureAwait(false)) { return false; }
-            if (!ScatteredBatch.IsNull(_bytes.Written)) { return true; }
-            _bytes.Clear();
-        }
-
-        CommitResult result = await CrossSlot.TryRunAsync(Batch.First(1), reply).ConfigureAwait(false);
-        if (result.Status == TransactionStatus.Unknown) { return Fail(RequestOutcome.Unknown, replies: 0); }
-        if (result.IsAtLimit && result.Status != TransactionStatus.NoSpace)
-        {
-            return await ScatterAsync(keyspace, redirects: false).ConfigureAwait(false);
-        }
-
-        if (result.Status != TransactionStatus.Done) { reply.Error(Refusal = result.Error); }
-        return true;
-    }
-
-    private async ValueTask<bool> ScatterAsync(Keyspace keyspace, bool redirects)
-    {
-        bool lists = session.IsCluster && _specs.Exists(static spec => spec.HasAny(CommandTraits.ListsKeys));
+        bool lists = session.IsCluster && _batch.HasAny(CommandTraits.ListsKeys);
         ClusterMap? map = lists ? await ClusterMap.ReadCurrentAsync(session).ConfigureAwait(false)
             : redirects ? await ClusterMap.ReadAsync(session).ConfigureAwait(false)
             : null;
         ulong seed = (ulong)_keyspace.Scheduler.GetTimestamp();
-        var scattered = new ScatteredBatch(keyspace, IsWriting, session.Protocol, seed)
+        var scattered = new ScatteredBatch(keyspace, _batch.IsWriting, session.Protocol, seed)
         {
             User = session.Access.Caller,
             Map = redirects ? map : null,
@@ -135,24 +42,30 @@ internal sealed partial class BatchRunner
             ObjectionToListing = lists && map is not null ? spec => map.ObjectionToListing(session, spec) : null,
             SendsSlots = KeyRouting.SendsSlots(_keyspace),
         };
-        Batch.ForEach(scattered.Add);
+        _batch.Commands.ForEach(scattered.Add);
         if (scattered.Denials.Count > 0) { _keyspace.Access.Log.Hold(session.UserName, scattered.Denials); }
         while (true)
         {
-            if (!await RunPartsAsync(scattered).ConfigureAwait(false)) { return Fail(RequestOutcome.Unknown, 0); }
+            if (!await RunPartsAsync(scattered).ConfigureAwait(false))
+            {
+                return _replies.Fail(RequestOutcome.Unknown, replies: 0);
+            }
+
             if (scattered.TryAnswer(reply)) { break; }
-            WriteReplies();
+            _replies.PassOn();
             await session.Output.FlushAsync().ConfigureAwait(false);
-            if (scattered.IsPartlyApplied) { return Fail(RequestOutcome.Unknown, replies: 0); }
+            if (scattered.IsPartlyApplied) { return _replies.Fail(RequestOutcome.Unknown, replies: 0); }
         }
 
-        ForgetUnreadScriptKeys();
+        _batch.ForgetUnreadScriptKeys();
         return true;
     }
 
     private async ValueTask<bool> RunPartsAsync(ScatteredBatch scattered)
     {
-        long? limit = IsWriting && _returnsData && _logRoom.NeedsLimit() ? session.Output.SmallBytes : null;
+        long? limit = _batch.IsWriting && _batch.ReturnsData && log.NeedsReplyLimit()
+            ? session.Output.SmallBytes
+            : null;
         foreach (ShardBatch part in scattered.Parts) { part.Batch.MaxReplyBytes = limit; }
         Task<bool>[] running = [.. scattered.Parts.Select(RunPartAsync)];
         bool isKnown = true;
@@ -163,7 +76,7 @@ internal sealed partial class BatchRunner
     // Runs one shard's part until it is done or has many replies to send.
     private async Task<bool> RunPartAsync(ShardBatch part)
     {
-        if (_isPolling && part.IsWriting && FindsNothing(part)) { part.IsWriting = false; }
+        if (_batch.IsPolling && part.IsWriting && FindsNothing(part)) { part.IsWriting = false; }
         ShardReplyRoom? room = null;
         while (part.Batch.Count > 0 && part.Unsent < _keyspace.Budgets.UnsentBytes)
         {
@@ -200,8 +113,8 @@ internal sealed partial class BatchRunner
             }
 
             if (outcome == RequestOutcome.Done) { continue; }
-            if (Explain(outcome) is not { } error) { return false; }
-            Refusal = error;
+            if (_replies.Explain(outcome) is not { } error) { return false; }
+            _replies.Refusal = error;
             part.Refuse(error);
         }
 
@@ -250,10 +163,10 @@ internal sealed partial class BatchRunner
         using LockWait wait = _keyspace.NewLockWait();
         do
         {
-            MarkIfClientLeft(command);
+            log.MarkIfClientLeft(command);
             ProposeResult result = await _keyspace.ShardClient
                 .ProposeOrWaitAsync(part.Shard, command.WrittenMemory).ConfigureAwait(false);
-            if (TryForbidGrowth(result.Outcome, command))
+            if (log.TryForbidGrowth(result.Outcome, command))
             {
                 result = await _keyspace.ShardClient
                     .ProposeOrWaitAsync(part.Shard, command.WrittenMemory).ConfigureAwait(false);
@@ -272,7 +185,7 @@ internal sealed partial class BatchRunner
         }
         while (await wait.PauseAsync(part.Shard, session.Stops).ConfigureAwait(false));
 
-        part.Refuse(Refusal = Locked);
+        part.Refuse(_replies.Refusal = BatchReplies.Locked);
         return RequestOutcome.Done;
     }
 
@@ -284,7 +197,7 @@ internal sealed partial class BatchRunner
         {
             if (_keyspace.Sharded is { } believed &&
                 await _keyspace.WaitForSplitAsync(believed, attempt).ConfigureAwait(false)) { continue; }
-            part.Refuse(Refusal = CommandSlot.Elsewhere);
+            part.Refuse(_replies.Refusal = CommandSlot.Elsewhere);
             return true;
         }
 
@@ -316,7 +229,7 @@ internal sealed partial class BatchRunner
                 long now = _keyspace.UnixMilliseconds;
                 ulong seed = (ulong)_keyspace.Scheduler.GetTimestamp();
                 var reader = new StructureReader(
-                    view, clock, now, seed, session.Access.Caller, isNew: false, KindOf(batch), batch.LastSlot);
+                    view, clock, now, seed, session.Access.Caller, isNew: false, views.KindOf(batch), batch.LastSlot);
                 var replies = new ReplyWriter(part.Replies) { Protocol = session.Protocol };
                 reader.Room = room;
                 (reader.IsLinearizable, reader.ConsumerPolls) = (true, _keyspace.ConsumerPolls);
@@ -325,11 +238,11 @@ internal sealed partial class BatchRunner
                     batch, CollectionsMarshal.AsSpan(part.Specs)[^batch.Count..], session.Database, replies,
                     part.Sent + _keyspace.Budgets.UnsentBytes, out bool isDone);
                 if (isDone) { batch.Clear(); }
-                if (reader.LacksRoom && !room.NeedsTurn) { part.Refuse(Refusal = ShardReplyRoom.Refusal); }
+                if (reader.LacksRoom && !room.NeedsTurn) { part.Refuse(_replies.Refusal = ShardReplyRoom.Refusal); }
                 part.IsWriting = reader.NeedsLog;
                 part.WasSplit = reader.IsElsewhere;
                 usedSlots = reader.UsedSlots;
-                Report(reader);
+                views.Report(reader);
                 return RequestOutcome.Done;
             }
             catch (CorruptFileException damage)
