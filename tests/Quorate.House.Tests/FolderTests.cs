@@ -31,14 +31,13 @@ public sealed partial class FolderTests
     [MemberData(nameof(Projects))]
     public void No_folders_use_each_other(string project)
     {
-        string root = Folders[project];
-        string[] cycles = Cycles(
-            from path in Directory.EnumerateFiles(root, "*.cs", SearchOption.AllDirectories)
-            let file = Repository.Relative(root, path)
-            where file.Split('/')[0] is not ("bin" or "obj")
-            select (file, File.ReadAllText(path)));
+        string[] cycles = CyclesIn(project);
         Assert.True(cycles.Length == 0, $"These uses form cycles:\n{string.Join('\n', cycles)}");
     }
+
+    [Fact]
+    public void Only_projects_with_cycles_are_exempt() =>
+        Assert.Empty(Tangled.Where(static project => CyclesIn(project).Length == 0));
 
     [Theory]
     [InlineData("using P.Top; namespace P.Low; class Low(Top top);", true)]
@@ -71,6 +70,12 @@ public sealed partial class FolderTests
         string[] parts = Directory.GetFiles(root, "Replica.*", SearchOption.AllDirectories);
         Assert.InRange(parts.Sum(static path => File.ReadAllLines(path).Length), 1, 1400);
     }
+
+    private static string[] CyclesIn(string project) => Cycles(
+        from path in Directory.EnumerateFiles(Folders[project], "*.cs", SearchOption.AllDirectories)
+        let file = Repository.Relative(Folders[project], path)
+        where file.Split('/')[0] is not ("bin" or "obj")
+        select (file, File.ReadAllText(path)));
 
     // Returns the uses that lie on a cycle.
     private static string[] Cycles(IEnumerable<(string Path, string Text)> sources)
