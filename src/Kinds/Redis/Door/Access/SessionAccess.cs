@@ -42,7 +42,7 @@ internal sealed class SessionAccess(RedisSession session)
 
     /// <summary>True if the client's scripts run as drafts, so that it cannot delay any write.</summary>
     public bool DraftsScripts =>
-        _user is { IsUnlimited: false, OnlyReads: true } && _keyspace.Node.Level >= FeatureLevel.FifthRelease;
+        _user is { IsUnlimited: false, OnlyReads: true } && _keyspace.Node.Level >= FeatureLevel.RedisReaderDrafts;
 
     /// <summary>True once the client has lost the right to what it listens to. Nothing more is pushed to it.</summary>
     public bool IsRevoked { get; set; }

@@ -42,7 +42,7 @@ internal static class MemberParts
                 break;
             case "monitor" when asker != keyspace.Node.Node:
                 bool continues = keyspace.Feeds.AddMonitor(asker);
-                if (keyspace.Node.Level >= FeatureLevel.FifthRelease) { part.Bool(continues); }
+                if (keyspace.Node.Level >= FeatureLevel.RedisMonitorGaps) { part.Bool(continues); }
                 break;
             case "info" or "latency|histogram":
                 ClusterFigures.WritePart(keyspace, part);

@@ -6,7 +6,9 @@ using Quorate.Redis.Machine;
 namespace Quorate.Redis.Door;
 
 /// <summary>Returns a shard's <see cref="KeyspaceFigures"/>, or nothing if the shard has other slots.</summary>
-/// <remarks>From <see cref="FeatureLevel.FifthRelease"/> on, the request has the last slot as a varuint.</remarks>
+/// <remarks>
+/// From <see cref="FeatureLevel.RedisCountsWithSlots"/> on, the request has the last slot as a varuint.
+/// </remarks>
 internal sealed class CountQuery(RedisKeyspace keyspace, int? lastSlot)
     : BytesQuery((byte)QueryCode.Count, consistency: null)
 {
@@ -30,6 +32,9 @@ internal sealed class CountQuery(RedisKeyspace keyspace, int? lastSlot)
 
     protected override void Write(ByteWriter to)
     {
-        if (lastSlot is { } last && keyspace.Node.Level >= FeatureLevel.FifthRelease) { to.VarUInt((ulong)last); }
+        if (lastSlot is { } last && keyspace.Node.Level >= FeatureLevel.RedisCountsWithSlots)
+        {
+            to.VarUInt((ulong)last);
+        }
     }
 }

@@ -19,7 +19,7 @@ internal sealed class ScriptQuery(RedisKeyspace keyspace, ReadOnlyMemory<byte> b
     /// <summary>Returns the request for a command, or null if the command needs no address.</summary>
     public static byte[]? Wrap(RedisKeyspace keyspace, ReadOnlyMemory<byte> command)
     {
-        if (!keyspace.Audit.IsOn || keyspace.Node.Level < FeatureLevel.FifthRelease
+        if (!keyspace.Audit.IsOn || keyspace.Node.Level < FeatureLevel.RedisScriptAddresses
             || SessionAudit.SenderOf(keyspace, CommandBatch.OriginOf(command.Span)) is not { Audit.Origin: > 0 } sender)
         {
             return null;

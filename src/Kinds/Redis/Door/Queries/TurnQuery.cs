@@ -23,7 +23,7 @@ internal sealed class TurnQuery(RedisKeyspace keyspace, QueryCode code, ReadOnly
     public override bool ChangesNothing => false;
 
     /// <inheritdoc/>
-    public override int MinLevel => FeatureLevel.FifthRelease;
+    public override int MinLevel => FeatureLevel.RedisForwardedDrafts;
 
     /// <inheritdoc/>
     public override async ValueTask<QueryResult<ReadOnlyMemory<byte>>> RunAsync(QuerySource source) => Done(

@@ -23,7 +23,7 @@ internal sealed class SessionHandover(RedisSession session)
     public Action? Wake { get; set; }
 
     /// <summary>False if the client could miss something between two members without noticing.</summary>
-    public bool CanMove => !session.Listens || (session.Keyspace.Node.Level >= FeatureLevel.SixthRelease
+    public bool CanMove => !session.Listens || (session.Keyspace.Node.Level >= FeatureLevel.RedisMovingListeners
         && !session.IsSentinel && !session.Keyspace.Monitors.Has(session)
         && session.Tracking.Mode is not { RedirectTo: not 0 } && !session.Subscriptions.TakesInvalidations);
 

@@ -53,7 +53,7 @@ internal sealed class ExecRoute(RedisSession session, ReplyWriter reply, LogRout
         }
         else
         {
-            if (CrossSlotRunner.Drafts(session) || _keyspace.Node.Level >= FeatureLevel.FifthRelease)
+            if (CrossSlotRunner.Drafts(session) || _keyspace.Node.Level >= FeatureLevel.RedisClusterPortDrafts)
             {
                 await session.Runner.CrossSlot.RunTransactionAsync(transaction, watched, reply).ConfigureAwait(false);
                 session.Tracking.ForgetUnreadScriptKeys();

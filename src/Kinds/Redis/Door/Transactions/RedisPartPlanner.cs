@@ -64,8 +64,8 @@ internal sealed class RedisPartPlanner(Func<INodeClient, Keyspace, RedisKeyspace
     // No shard checks the rights of a draft again, so they come from a linearizable view.
     private async ValueTask<ImmutableArray<ShardPlan>> DraftAsync(PartRequest request, INodeClient node)
     {
-        if (request.Level < FeatureLevel.SixthRelease
-            && node.MemberLevels.Any(static member => member.Level < FeatureLevel.SixthRelease))
+        if (request.Level < FeatureLevel.RedisDraftedParts
+            && node.MemberLevels.Any(static member => member.Level < FeatureLevel.RedisDraftedParts))
         {
             throw NeedsUpgrade();
         }
@@ -76,7 +76,8 @@ internal sealed class RedisPartPlanner(Func<INodeClient, Keyspace, RedisKeyspace
         ReadResult read = await node.ReadAsync(request.Keyspace.Shard, ReadLevel.Linearizable).ConfigureAwait(false);
         using (IReadView? view = read.View)
         {
-            if (view is null || request.Level < FeatureLevel.SixthRelease || keyspace?.Find() != request.Keyspace.Shard)
+            if (view is null || request.Level < FeatureLevel.RedisDraftedParts
+                || keyspace?.Find() != request.Keyspace.Shard)
             {
                 throw new PartRefusedException(
                     "The keyspace is not ready for commands across slots.", TransactionStatus.Unavailable);
@@ -141,7 +142,7 @@ internal sealed class RedisPartPlanner(Func<INodeClient, Keyspace, RedisKeyspace
         void Add(PartStep.Command step, int position)
         {
             CommandSpec spec = CommandTable.Resolve(step.Words)!;
-            bool publishes = spec.Name == "publish" && request.Level >= FeatureLevel.FifthRelease;
+            bool publishes = spec.Name == "publish" && request.Level >= FeatureLevel.RedisPublishInParts;
             int slot = !keyspace.IsSpread ? 0
                 : publishes ? publishSlot ??= PublishSlotOf(view, operations)
                 : SlotOf(spec, step.Words);
@@ -250,7 +251,7 @@ internal sealed class RedisPartPlanner(Func<INodeClient, Keyspace, RedisKeyspace
             if (condition.TryGetProperty("sha256", out JsonElement hash) && hash.ValueKind == JsonValueKind.String
                 && hash.GetString() is { Length: 64 } digits && digits.All(char.IsAsciiHexDigit))
             {
-                return level >= FeatureLevel.SixthRelease
+                return level >= FeatureLevel.RedisHashConditions
                     ? new(0, WordsOf(read), Convert.FromHexString(digits)) { IsHash = true }
                     : throw new PartRefusedException(
                         "Not all members have confirmed that they support \"sha256\".", TransactionStatus.Unavailable);

@@ -61,8 +61,8 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     public bool TryBeginHeld()
     {
         if ((session.Batch.Count == 0 && !FollowsExec) || IsOpen || Watched > 0 || session.Skipped > 0
-            || session.Tracking.Mode?.Caching is not null || _keyspace.Node.Level < FeatureLevel.FifthRelease
-            || session.Batch.HasBlockingPops)
+            || session.Tracking.Mode?.Caching is not null
+            || _keyspace.Node.Level < FeatureLevel.RedisBatchedTransactions || session.Batch.HasBlockingPops)
         {
             return false;
         }

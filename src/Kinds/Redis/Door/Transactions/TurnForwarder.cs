@@ -26,7 +26,7 @@ internal sealed class TurnForwarder(RedisKeyspace keyspace)
     /// <summary>Runs jobs as one transaction. Returns null if nothing has happened, and they must run here.</summary>
     public async ValueTask<CommitResult?> TryRunAsync(CrossSlotJob[] jobs)
     {
-        if (keyspace.Node.Level < FeatureLevel.FifthRelease
+        if (keyspace.Node.Level < FeatureLevel.RedisForwardedDrafts
             || keyspace.Sharded is not { } sharded || !AreWorthSending(jobs)
             || keyspace.Node.StatusOf(sharded.Shard) is not { LeaderNode: var leader }
             || leader == NodeId.None || leader == keyspace.Node.Node)
