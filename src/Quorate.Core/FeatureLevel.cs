@@ -7,7 +7,7 @@ namespace Quorate.Core;
 /// supported when it was created, and every replica always applies it by the rules of that level. Members of two
 /// releases can therefore run in one cluster, and a new feature starts only when all members support it.
 /// </summary>
-public static class FeatureLevel
+public static partial class FeatureLevel
 {
     /// <summary>The first release, which reports no level.</summary>
     public const int First = 0;
@@ -189,10 +189,10 @@ public static class FeatureLevel
     /// <summary>A cluster whose members all encrypt at rest requires that of new ones, and serves SSE.</summary>
     public const int RequiredEncryption = 25;
 
-    /// <summary>All rules of the fifth release share this level. The upgrade guide lists them.</summary>
+    /// <summary>All rules of the fifth release share this level. FeatureLevel.Fifth.cs names them.</summary>
     public const int FifthRelease = 26;
 
-    /// <summary>All rules of the sixth release share this level. The upgrade guide lists them.</summary>
+    /// <summary>All rules of the sixth release share this level. FeatureLevel.Sixth.cs names them.</summary>
     public const int SixthRelease = 27;
 
     /// <summary>The level of this build.</summary>
@@ -208,5 +208,5 @@ public static class FeatureLevel
     /// The lowest level that an entry may have if its predecessor or one of its proposers has this level. Releases
     /// before the fifth keep no such order, so their levels impose none.
     /// </summary>
-    public static int FloorOf(int level) => level >= FifthRelease ? level : First;
+    public static int FloorOf(int level) => level >= OrderedLevels ? level : First;
 }

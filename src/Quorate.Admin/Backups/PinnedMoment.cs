@@ -43,7 +43,7 @@ internal sealed class PinnedMoment(INodeClient node, ShardInspector inspector, D
             return (shards[moment.Obstacle.Shard] with { Obstacle = moment.Obstacle.Reason }).Error;
         }
 
-        bool isComparable = node.Level >= FeatureLevel.FifthRelease;
+        bool isComparable = node.Level >= FeatureLevel.ComparedBackups;
         foreach ((BackupShard shard, ulong member) in shards.Zip(_members))
         {
             Keyspaces.TryAdd(shard.Keyspace, new() { Name = shard.Keyspace, Pin = _pin, Comparable = isComparable });

@@ -43,10 +43,10 @@ internal sealed class ScheduleAdmin(ServedKeyspace served, PrepareLocation prepa
         KeptPeriods periods = request.Retention is { } retention ? new(retention.Hourly, retention.Daily) : default;
         if (!ScheduleRules.IsValid(request.IntervalMs, keep, periods)) { return BadNumbers; }
         if (await Objection(call).ConfigureAwait(false) is { } error) { return error; }
-        bool storesChoice = _node.Level >= FeatureLevel.FifthRelease;
+        bool storesChoice = _node.Level >= FeatureLevel.BackupPeriods;
         if (periods.IsSet && !storesChoice)
         {
-            return RpcErrors.NotEverywhere("hourly and daily backups", FeatureLevel.FifthRelease, _node.MemberLevels);
+            return RpcErrors.NotEverywhere("hourly and daily backups", FeatureLevel.BackupPeriods, _node.MemberLevels);
         }
 
         if (_node.HasEncryptedData && !hasBackupKey)
@@ -55,7 +55,7 @@ internal sealed class ScheduleAdmin(ServedKeyspace served, PrepareLocation prepa
             if (!storesChoice)
             {
                 return RpcErrors.NotEverywhere(
-                    "plaintext schedules of encrypted data", FeatureLevel.FifthRelease, _node.MemberLevels);
+                    "plaintext schedules of encrypted data", FeatureLevel.PlaintextSchedules, _node.MemberLevels);
             }
         }
 

@@ -79,7 +79,7 @@ internal sealed class KindAdmin(ServedKeyspace served, ClusterKeyAdmin keys)
                     Key = request.Key,
                     Sender = sender,
                     Expires = expires,
-                    OnClusterKeys = served.Node.Level >= FeatureLevel.FifthRelease
+                    OnClusterKeys = served.Node.Level >= FeatureLevel.ClusterAccessKeys
                         && ClusterUsers.FindQualified(view, sender) is { } copied
                         ? () => OnClusterKeysAsync(OrderOf(copied.AsUser), call.Stop)
                         : null,

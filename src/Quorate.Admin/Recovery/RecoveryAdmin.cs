@@ -74,7 +74,7 @@ internal sealed class RecoveryAdmin(ServedKeyspace served, IPeerDirectory? peers
         ShardRecovery[] volumes = [.. ShortOfFragments(served.Node.Keyspaces, PlacesOf, plan)];
         bool isBegun = !plan.GivenUp.IsEmpty && _driver.IsBegun(plan);
         bool counts = plan.IsTakeover || (request.CountChunks && served.Node.Level >= FeatureLevel.StandbyMembers)
-            || (!plan.IsDone && served.Node.Level >= FeatureLevel.FifthRelease);
+            || (!plan.IsDone && served.Node.Level >= FeatureLevel.VolumeRecovery);
         List<RecoveryChunks> chunks = counts ? await CountChunksAsync(plan, call).ConfigureAwait(false) : [];
         if (!plan.IsTakeover && !isBegun && !request.CountChunks)
         {

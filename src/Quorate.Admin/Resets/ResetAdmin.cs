@@ -50,9 +50,9 @@ internal sealed class ResetAdmin(
         if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         if (_target is not { } target) { return NotForTests; }
         if (_node.StartObjection is { } starting) { return new RpcError(GrpcStatus.Unavailable, starting); }
-        if (_node.Level < FeatureLevel.FifthRelease)
+        if (_node.Level < FeatureLevel.Resets)
         {
-            return RpcErrors.NotEverywhere("resets", FeatureLevel.FifthRelease, _node.MemberLevels);
+            return RpcErrors.NotEverywhere("resets", FeatureLevel.Resets, _node.MemberLevels);
         }
 
         // Resets take turns, because one would delete what another's seed is filling.
@@ -78,7 +78,7 @@ internal sealed class ResetAdmin(
     /// <summary>Makes the present definitions the baseline of each shard that has none for this seed.</summary>
     public async Task RecordFirstBaselineAsync(CancellationToken stop)
     {
-        if (_target is not { Seed: not 0 } || _node.Level < FeatureLevel.FifthRelease) { return; }
+        if (_target is not { Seed: not 0 } || _node.Level < FeatureLevel.Resets) { return; }
         if (await HasConsentAsync(stop).ConfigureAwait(false))
         {
             await RecordBaselineAsync(stop).ConfigureAwait(false);

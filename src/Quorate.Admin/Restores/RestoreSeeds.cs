@@ -31,7 +31,7 @@ internal static class RestoreSeeds
     public static async ValueTask<RpcError?> RecordAsync(INodeClient node, byte[] ids, CancellationToken stop)
     {
         if (!SeedBook.IsRecord(ids)) { return Malformed; }
-        if (ids is [] || node.Level < FeatureLevel.FifthRelease) { return null; }
+        if (ids is [] || node.Level < FeatureLevel.SeedFiles) { return null; }
         if (node.ClusterShard != ShardId.Cluster) { return RpcErrors.ClusterRecordsMove; }
         using (IReadView? book = await ReadAsync(node, stop).ConfigureAwait(false))
         {

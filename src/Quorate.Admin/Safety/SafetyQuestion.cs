@@ -14,7 +14,7 @@ namespace Quorate.Admin;
 internal static class SafetyQuestion
 {
     /// <summary>The level from which all members know the question.</summary>
-    public const int Level = FeatureLevel.FifthRelease;
+    public const int Level = FeatureLevel.SafetyChecks;
 
     private static readonly ShardRequest Request =
         new(RpcServer.DoorName, ShardRequest.NoShard, new byte[] { 0x56 }, ChangesNothing: true);

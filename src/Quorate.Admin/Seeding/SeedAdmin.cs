@@ -26,9 +26,9 @@ internal sealed class SeedAdmin(ServedKeyspace served, DoorHost? host)
         StreamRead first = await stream.ReadAsync(call.Stop).ConfigureAwait(false);
         if (first.Request is not SeedConnectRequest request) { return first.Error; }
         await ClusterSetUp.WaitForLevelAsync(served.Node, call.Stop).ConfigureAwait(false);
-        if (served.Node.Level < FeatureLevel.FifthRelease)
+        if (served.Node.Level < FeatureLevel.SeedFiles)
         {
-            return RpcErrors.NotEverywhere("seed files", FeatureLevel.FifthRelease, served.Node.MemberLevels);
+            return RpcErrors.NotEverywhere("seed files", FeatureLevel.SeedFiles, served.Node.MemberLevels);
         }
 
         if (request.Keyspace.Length == 0)

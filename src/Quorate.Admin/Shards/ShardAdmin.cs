@@ -84,9 +84,9 @@ internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
         if (kind.Slots is not { } layout) { return RpcErrors.OneGroup(kind, served.Kinds); }
         if (keyspace.DataRole.IsRedundant) { return Refusal("a keyspace with sites cannot be sharded"); }
         await ClusterSetUp.WaitForLevelAsync(_node, call.Stop).ConfigureAwait(false);
-        if (_node.Level < FeatureLevel.FifthRelease)
+        if (_node.Level < FeatureLevel.KeyspaceGrowth)
         {
-            return RpcErrors.NotEverywhere("adding shards", FeatureLevel.FifthRelease, _node.MemberLevels);
+            return RpcErrors.NotEverywhere("adding shards", FeatureLevel.KeyspaceGrowth, _node.MemberLevels);
         }
 
         int shards = keyspace.AllShards.Count();

@@ -33,7 +33,7 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
     public TransactionDoor? Door => served.Member.Doors.OfType<TransactionDoor>().FirstOrDefault();
 
     /// <summary>True once all members report their contended keys.</summary>
-    public bool ReportsContention => _node.Level >= FeatureLevel.FifthRelease;
+    public bool ReportsContention => _node.Level >= FeatureLevel.TransactionReports;
 
     private IEnumerable<ShardId> AllShards =>
         _node.Keyspaces.All.SelectMany(static keyspace => keyspace.Shards).Prepend(ShardId.First);

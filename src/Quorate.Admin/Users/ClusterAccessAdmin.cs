@@ -134,9 +134,9 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users,
 
     private async ValueTask<RpcResult> SetGrantAsync(string role, KeyspaceGrant grant, RpcCall call)
     {
-        if (grant.Privileges.HasFlag(Privileges.Add) && _node.Level < FeatureLevel.FifthRelease)
+        if (grant.Privileges.HasFlag(Privileges.Add) && _node.Level < FeatureLevel.AddPrivilege)
         {
-            return RpcErrors.NotEverywhere("grants of the right add", FeatureLevel.FifthRelease, _node.MemberLevels);
+            return RpcErrors.NotEverywhere("grants of the right add", FeatureLevel.AddPrivilege, _node.MemberLevels);
         }
 
         if (grant.IsNarrow && _node.Level < FeatureLevel.NarrowGrants)

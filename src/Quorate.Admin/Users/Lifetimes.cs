@@ -11,8 +11,8 @@ internal static class Lifetimes
 
     /// <summary>Returns why the cluster cannot honour such a request, or null.</summary>
     public static RpcError? Objection(INodeClient node, string feature, long milliseconds) =>
-        node.Level < FeatureLevel.FifthRelease
-            ? RpcErrors.NotEverywhere(feature, FeatureLevel.FifthRelease, node.MemberLevels)
+        node.Level < FeatureLevel.CredentialRotation
+            ? RpcErrors.NotEverywhere(feature, FeatureLevel.CredentialRotation, node.MemberLevels)
         : milliseconds is < 0 or > MaxMilliseconds
             ? new(GrpcStatus.InvalidArgument, "the duration must be between 0 and 100 years")
         : null;

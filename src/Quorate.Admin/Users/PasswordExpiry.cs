@@ -25,7 +25,7 @@ internal sealed class PasswordExpiry(INodeClient node)
     {
         KeyspaceList list = node.Keyspaces;
         bool isDue = node.Time.GetElapsedTime(_lastRound) >= BetweenRounds + (list.Count * MorePerKeyspace);
-        if (!isDue || node.Level < FeatureLevel.FifthRelease) { return; }
+        if (!isDue || node.Level < FeatureLevel.CredentialRotation) { return; }
         _lastRound = node.Time.GetTimestamp();
         (Dictionary<ShardId, Rotations> before, _known) = (_known, []);
         foreach (ShardId shard in list.All.Select(static keyspace => keyspace.Shard).Prepend(ShardId.First))

@@ -79,7 +79,7 @@ internal sealed class UserAdmin(ServedKeyspace served, Passwords passwords, User
         // Nobody can log in with an empty one any more (etcd).
         (byte[] password, RpcError? error) =
             await Hash(request.Password.Length > 0 ? request.Password : null, call.Stop).ConfigureAwait(false);
-        KvCommand.Auth change = served.Node.Level >= FeatureLevel.FifthRelease
+        KvCommand.Auth change = served.Node.Level >= FeatureLevel.CredentialRotation
             ? new KvCommand.PasswordChange(request.Name, password, Replaced: 0, KeepsOldUntil: 0, Verifiers: [])
             : new KvCommand.UserSetPassword(request.Name, password);
         return error is not null ? error : await Administer(

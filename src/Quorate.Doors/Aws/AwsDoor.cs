@@ -132,7 +132,7 @@ internal sealed class AwsDoor(
         }
 
         string keyspace = KeyspaceOf(port, kind, service);
-        if (node.Level < FeatureLevel.FifthRelease && KeyspaceHandle.IsHeldByOthers(node, keyspace))
+        if (node.Level < FeatureLevel.SharedPorts && KeyspaceHandle.IsHeldByOthers(node, keyspace))
         {
             throw Unavailable(
                 $"This member has no replica for {service.Title}, and this port forwards requests only once all "

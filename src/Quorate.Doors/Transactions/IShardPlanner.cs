@@ -11,7 +11,7 @@ namespace Quorate.Doors.Transactions;
 /// <summary>A planner that needs more than a view of the first shard.</summary>
 internal interface IShardPlanner : IPartPlanner
 {
-    /// <summary>Replaces <see cref="IPartPlanner.Plan"/> from <see cref="FeatureLevel.FifthRelease"/> on.</summary>
+    /// <summary>Replaces <see cref="IPartPlanner.Plan"/> from <see cref="FeatureLevel.ShardPlanners"/> on.</summary>
     /// <exception cref="PartRefusedException">The request is refused, or a shard is unavailable.</exception>
     ValueTask<ImmutableArray<ShardPlan>> PlanAsync(IReadView view, PartRequest request, PlannerShards shards);
 

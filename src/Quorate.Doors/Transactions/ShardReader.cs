@@ -26,7 +26,7 @@ internal sealed class ShardReader(INodeClient node, DoorScheduler scheduler, Cat
     private readonly ScanScheduler _turns = new();
 
     /// <summary>False if the shard is on other members, which may not know these questions.</summary>
-    public bool Reaches(ShardId shard) => node.Level >= FeatureLevel.SixthRelease || !_shards.IsAway(shard);
+    public bool Reaches(ShardId shard) => node.Level >= FeatureLevel.RemoteShardReads || !_shards.IsAway(shard);
 
     /// <summary>Returns a moment that a shard has passed, or null if no replica answers. It needs no quorum.</summary>
     public async Task<ShardMark?> MarkAsync(ShardId shard) =>
@@ -75,7 +75,7 @@ internal sealed class ShardReader(INodeClient node, DoorScheduler scheduler, Cat
 
     private sealed class MarkQuery(ShardReader owner) : ShardQuery<ShardMark>(MarkQuestion, ReadLevel.Local)
     {
-        public override int MinLevel => FeatureLevel.SixthRelease;
+        public override int MinLevel => FeatureLevel.RemoteShardReads;
 
         public override ValueTask<QueryResult<ShardMark>> RunAsync(QuerySource source) => new(
             owner.ReaderOf(source.Shard) is { } reader
@@ -90,7 +90,7 @@ internal sealed class ShardReader(INodeClient node, DoorScheduler scheduler, Cat
     private sealed class ReadQuery(ShardReader owner, PartRead read)
         : ShardQuery<PartReading>(ReadQuestion, ReadLevel.Linearizable)
     {
-        public override int MinLevel => FeatureLevel.SixthRelease;
+        public override int MinLevel => FeatureLevel.RemoteShardReads;
 
         public override async ValueTask<QueryResult<PartReading>> RunAsync(QuerySource source) =>
             await owner.RunAsync(read, source).ConfigureAwait(false) is { } reading ? Done(reading) : Declined;

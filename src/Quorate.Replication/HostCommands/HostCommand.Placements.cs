@@ -33,7 +33,7 @@ internal static partial class HostCommand
     // From FeatureLevel.RequiredEncryption on.
     private const byte EncryptsKind = 24;
 
-    // From FeatureLevel.FifthRelease on.
+    // From FeatureLevel.DistributedStandby on.
     private const byte SpreadStandbyKind = 50;
     private const byte StandbyMoveKind = 51;
 
@@ -159,7 +159,7 @@ internal static partial class HostCommand
                 : read;
         }
 
-        if (command is [0, SpreadStandbyKind] or [0, StandbyMoveKind, ..] && level >= FeatureLevel.FifthRelease)
+        if (command is [0, SpreadStandbyKind] or [0, StandbyMoveKind, ..] && level >= FeatureLevel.DistributedStandby)
         {
             return command[1] == SpreadStandbyKind ? new PlacementChange.SpreadStandby()
                 : ReadMove(command, level) is PlacementChange.Move step ? new PlacementChange.StandbyMove(step)

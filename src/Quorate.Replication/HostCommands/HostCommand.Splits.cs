@@ -17,7 +17,7 @@ internal static partial class HostCommand
     // From FeatureLevel.AutomaticSplits on.
     private const byte BeginSplitKind = 19;
 
-    // From FeatureLevel.FifthRelease on.
+    // From FeatureLevel.KeyspaceGrowth on.
     private const byte ConvertRowsKind = 60;
     private const byte GrowthKind = 61;
 
@@ -96,7 +96,9 @@ internal static partial class HostCommand
         var reader = new ByteReader(command[2..]);
         var growth = new PlacementChange.Growth(
             new(reader.VarUInt()), (GrowthStep)reader.U8(), reader.Count(100), reader.Count(int.MaxValue));
-        return reader.AtEnd && growth.Step <= GrowthStep.Abandon && level >= FeatureLevel.FifthRelease ? growth : null;
+        return reader.AtEnd && growth.Step <= GrowthStep.Abandon && level >= FeatureLevel.KeyspaceGrowth
+            ? growth
+            : null;
     }
 
     private static PlacementChange.BeginSplit? ReadBeginSplit(ReadOnlySpan<byte> command, int level)

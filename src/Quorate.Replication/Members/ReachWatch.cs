@@ -18,7 +18,7 @@ internal sealed class ReachWatch(ShardLoop loop, Replica replica)
     private NodeId[]? _unreported;
 
     private bool IsWatching =>
-        replica.Role == Role.Leader && !replica.IsHalted && loop.Level >= FeatureLevel.FifthRelease;
+        replica.Role == Role.Leader && !replica.IsHalted && loop.Level >= FeatureLevel.ReachNotices;
 
     /// <summary>
     /// Runs in a tick for which no visit is scheduled. Returns true if <see cref="Check"/> needs one.

@@ -64,7 +64,7 @@ public readonly record struct SentCopy(ShardId Shard, NodeId To, long Bytes, lon
 /// bytes varuint | total varuint | milliseconds varuint).
 /// 2. For volumes: n x (volume u8, and if it is 1: content bytes varuint | chunks varuint).
 /// 3. From <see cref="FeatureLevel.AutomaticSplits"/>: m varuint, m x <see cref="SplitProposal"/>.
-/// 4. From <see cref="FeatureLevel.FifthRelease"/>: n x dead bytes varuint.
+/// 4. From <see cref="FeatureLevel.DeadByteReports"/>: n x dead bytes varuint.
 /// </summary>
 /// <param name="TotalBytes">The size of the node's disk; 0 if it is unknown.</param>
 /// <param name="FreeBytes">The free space on that disk.</param>

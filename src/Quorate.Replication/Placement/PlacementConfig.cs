@@ -59,5 +59,5 @@ public sealed record PlacementConfig
     /// <summary>The planner's limits.</summary>
     public PlacementLimits Limits { get; init; } = new();
 
-    internal bool SpreadsLeadersAt(int level) => Limits.SpreadsLeaders && level >= Core.FeatureLevel.FifthRelease;
+    internal bool SpreadsLeadersAt(int level) => Limits.SpreadsLeaders && level >= Core.FeatureLevel.LeaderBalancing;
 }

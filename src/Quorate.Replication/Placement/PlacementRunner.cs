@@ -235,7 +235,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         HeldShard Held(Replica replica, ShardStatus now) => new(now.Shard, now.DiskBytes, now.Role == Role.Leader)
         {
             WritePace = reportsAll ? _paces.Of(replica.Shard, replica.AppliedBytes, node.Milliseconds) : 0,
-            DeadBytes = node.Level >= FeatureLevel.FifthRelease ? now.DeadBytes : 0,
+            DeadBytes = node.Level >= FeatureLevel.DeadByteReports ? now.DeadBytes : 0,
             Volume = replica.Volume?.Size,
             IsPinned = SpreadsLeaders && replica.HandOvers.IsPinned,
             IsUnready = SpreadsLeaders && !IsReadyToLead(replica, now),

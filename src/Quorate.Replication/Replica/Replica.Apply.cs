@@ -281,7 +281,7 @@ internal sealed partial class Replica
         if (level >= FeatureLevel.Placements) { ApplyPlacementChange(command, index, level); }
         if (level >= FeatureLevel.Splits) { Splits.Apply(command, index, level); }
         if (level >= FeatureLevel.HostChecks) { _check.Apply(command, index, _scratch); }
-        if (level >= FeatureLevel.FifthRelease) { _cleanup.Apply(command, _clock.Applied); }
+        if (level >= FeatureLevel.Cleanups) { _cleanup.Apply(command, _clock.Applied); }
     }
 
     private void ApplyMembership(in LogEntry entry)

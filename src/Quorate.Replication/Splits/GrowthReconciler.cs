@@ -18,7 +18,7 @@ internal sealed class GrowthReconciler(NodeCore node)
     /// <summary>Continues the conversions, and advances the growing keyspaces once per heartbeat interval.</summary>
     public void Tick()
     {
-        if (node.IsStopping || node.Level < FeatureLevel.FifthRelease) { return; }
+        if (node.IsStopping || node.Level < FeatureLevel.KeyspaceGrowth) { return; }
         foreach (ShardId shard in _converting) { node.SendTo(shard, static first => first.Splits.ConvertRows()); }
         if (node.Now % node.Config.Raft.HeartbeatTicks != 0) { return; }
         if (!ReferenceEquals(_seen, node.Map))

@@ -201,7 +201,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
 
     private void ApplyConversion(ISplitMachine splitter, in CommittedCommand entry)
     {
-        if (entry.Level < FeatureLevel.FifthRelease) { return; }
+        if (entry.Level < FeatureLevel.KeyspaceGrowth) { return; }
         machine.Finish(Engine);
         if (splitter.ConvertedPercent == 100 || !MaySplit(splitter)) { return; }
         splitter.ConvertRows(entry, Engine);

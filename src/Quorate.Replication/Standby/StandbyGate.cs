@@ -53,7 +53,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     public ChunkGate? Chunks { get; private set; } = ChunkGateOf(replica);
 
     /// <summary>True if <see cref="Chunks"/> is in use. Any thread.</summary>
-    public bool AwaitsChunks => Chunks is not null && IsOn && loop.Level >= FeatureLevel.FifthRelease;
+    public bool AwaitsChunks => Chunks is not null && IsOn && loop.Level >= FeatureLevel.StandbyChunks;
 
     /// <summary>True if the next entry waits, and nothing has happened since that was decided.</summary>
     public bool IsClosed { get; private set; }

@@ -221,7 +221,8 @@ internal sealed class StandbyWatch(NodeCore node)
     private void Enroll()
     {
         if (_isEnrolling || node.Level < FeatureLevel.StandbyMembers || !Is(ReplicaPart.Learner)) { return; }
-        bool begins = !Spreads && node.Level >= FeatureLevel.FifthRelease && node.Config.Placement!.SpreadsStandby;
+        bool begins = !Spreads && node.Level >= FeatureLevel.DistributedStandby
+            && node.Config.Placement!.SpreadsStandby;
         if (!begins && node.Map.IsStandby(Self)) { return; }
         _isEnrolling = true;
         node.ChangeMap(begins ? HostCommand.SpreadStandby : HostCommand.StandBy(Self), _ => _isEnrolling = false);

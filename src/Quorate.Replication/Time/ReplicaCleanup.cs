@@ -52,6 +52,6 @@ internal sealed class ReplicaCleanup(ShardLoop loop, Replica replica, ImmutableA
             if (isDue && (found is not { } other || last < _ranAt[other])) { found = i; }
         }
 
-        return loop.Level >= FeatureLevel.FifthRelease ? found : null;
+        return loop.Level >= FeatureLevel.Cleanups ? found : null;
     }
 }

@@ -49,7 +49,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     /// <summary>
     /// The milliseconds for which the clock may have stopped since the last entry. For a new leader this is unbounded.
     /// </summary>
-    public long Outage => !machine.CountsOutages || replica.Loop.Level < FeatureLevel.FifthRelease ? 0
+    public long Outage => !machine.CountsOutages || replica.Loop.Level < FeatureLevel.CountedOutages ? 0
         : _lastProposal.Term != replica.Term ? (replica.Loop.Host.IsSkipping ? 0 : long.MaxValue)
         : Missed - _lastProposal.Missed is > MinPause and long pause ? pause
         : 0;

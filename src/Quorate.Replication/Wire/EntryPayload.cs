@@ -22,7 +22,7 @@ internal readonly record struct QueuedCommand(ulong Session, ulong Sequence, Log
 /// Layout: version u8 (3) | stamp u64 | elapsed varint | due varint | level varint | count varint | commands.
 /// A command: session u64 | sequence varint | first index varint | length varint | bytes.
 /// Version 2 has no level. It is written at <see cref="FeatureLevel.First"/>, because the first release reads no other
-/// version. Version 4 has an outage varint after the level, and needs <see cref="FeatureLevel.FifthRelease"/>.
+/// version. Version 4 has an outage varint after the level, and needs <see cref="FeatureLevel.CountedOutages"/>.
 /// </summary>
 /// <remarks>
 /// Level is the <see cref="FeatureLevel"/> that all members support. A build that does not know it stops, instead of

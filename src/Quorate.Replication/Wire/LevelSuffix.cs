@@ -4,7 +4,7 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The proposer's feature level, as a varuint at the end of a message with commands. It is absent below
-/// <see cref="FeatureLevel.FifthRelease"/>. A member that lacks the level finds the message malformed, so it never
+/// <see cref="FeatureLevel.OrderedLevels"/>. A member that lacks the level finds the message malformed, so it never
 /// proposes the commands under older rules.
 /// </summary>
 public static class LevelSuffix
@@ -21,6 +21,6 @@ public static class LevelSuffix
         level = FeatureLevel.First;
         if (message.AtEnd) { return true; }
         level = message.Count(FeatureLevel.Newest);
-        return message.AtEnd && level >= FeatureLevel.FifthRelease;
+        return message.AtEnd && level >= FeatureLevel.OrderedLevels;
     }
 }

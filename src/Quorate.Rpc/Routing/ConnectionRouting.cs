@@ -59,14 +59,14 @@ internal sealed class ConnectionRouting(CallRouter router, INodeClient node, Doo
             if (port.IsShared)
             {
                 // A member of an earlier release would keep the connection, and answer for all services.
-                if (node.Level < FeatureLevel.FifthRelease) { return client.Known; }
+                if (node.Level < FeatureLevel.SharedPorts) { return client.Known; }
                 transfer?.ClientSends();
             }
 
             var sent = new RoutedConnection(router.Callers, connection, Paths + door.Name, client, stop.Token)
             {
                 Transfer = transfer,
-                Input = node.Level < FeatureLevel.FifthRelease ? null : connection.Features.Get<InputWindow.Turn>(),
+                Input = node.Level < FeatureLevel.InputWindows ? null : connection.Features.Get<InputWindow.Turn>(),
             };
             SentCallEnd end = await router.RouteAsync(sent, isConnection: true).ConfigureAwait(false);
             if (sent.GivenBack is not null && port.IsShared) { return sent.GivenBack; }

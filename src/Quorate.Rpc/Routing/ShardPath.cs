@@ -4,7 +4,7 @@ using Quorate.Core;
 namespace Quorate.Rpc.Routing;
 
 /// <summary>
-/// The path of a shard request: <c>/quorate/shards/DOOR</c>. From <see cref="FeatureLevel.FifthRelease"/> on, a slash
+/// The path of a shard request: <c>/quorate/shards/DOOR</c>. From <see cref="FeatureLevel.OrderedLevels"/> on, a slash
 /// and the caller's feature level follow. An earlier release takes that for an unknown door, and declines.
 /// </summary>
 internal static class ShardPath

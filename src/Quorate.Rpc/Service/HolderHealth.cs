@@ -25,7 +25,7 @@ internal static class HolderHealth
     /// <summary>Returns the problems of a keyspace whose first shard is on other members.</summary>
     public static async Task<List<HealthProblem>> AskAsync(INodeClient node, ShardId first, CancellationToken stop)
     {
-        if (node.Level < FeatureLevel.FifthRelease || node.ShardCalls is not { } others) { return []; }
+        if (node.Level < FeatureLevel.RemoteHealth || node.ShardCalls is not { } others) { return []; }
         string name = NameOf(node, first);
         ProposeResult? answer = new(RequestOutcome.NoShard, default);
         if (node.ReachesQuorumOf(first))

@@ -130,7 +130,7 @@ internal sealed partial class RpcService
             ulong hash = await HashOf(view).ConfigureAwait(false);
 
             // Members of two releases must give the same value.
-            Keyspace? keyspace = _node.Level >= FeatureLevel.FifthRelease ? _node.Keyspaces.Find(_shard) : null;
+            Keyspace? keyspace = _node.Level >= FeatureLevel.KeyspaceHashes ? _node.Keyspaces.Find(_shard) : null;
             foreach (ShardId shard in keyspace?.ShardsWhere(static role => !role.KeepsFiles && !role.IsPlanned) ?? [])
             {
                 if (shard == _shard) { continue; }

@@ -28,7 +28,7 @@ internal static class ShardAlarms
         ProposeResult[] answers = await Task.WhenAll(
             from shard in keyspace.AllShards
             where shard != first && shard != keyspace.Splitting?.Child.Shard && node.ReachesQuorumOf(shard)
-                && (node.Shows(shard) || node.Level >= FeatureLevel.FifthRelease)
+                && (node.Shows(shard) || node.Level >= FeatureLevel.RemoteHealth)
             select AskAsync(node, shard, question.WrittenMemory, stop)).ConfigureAwait(false);
         List<KvAlarm> alarms = [];
         foreach (ProposeResult answer in answers)

@@ -52,7 +52,7 @@ internal sealed class MessageApi(
             return TransactionAnswer.Of(objection);
         }
 
-        if (node.Level < FeatureLevel.FifthRelease) { return TransactionAnswer.Of(NotUpgraded()); }
+        if (node.Level < FeatureLevel.MessageApi) { return TransactionAnswer.Of(NotUpgraded()); }
         KeyspaceThrottle? throttle = KeyspaceThrottles.Of(node, scheduler).Find(question.Keyspace);
         TransactionAnswer answer = AuditedParts.Refuses(Planning, question)
             ? TransactionAnswer.Of(AuditedParts.Refusal)
@@ -122,7 +122,7 @@ internal sealed class MessageApi(
     }
 
     private TransactionError NotUpgraded() =>
-        node.MemberLevels.Any(static member => member.Level < FeatureLevel.FifthRelease)
+        node.MemberLevels.Any(static member => member.Level < FeatureLevel.MessageApi)
             ? new(400, "not-supported", "Some members run an older version. Upgrade them to use /v1/messages.")
             : TransactionError.Unavailable("Not all members have confirmed that they support /v1/messages.");
 

@@ -16,7 +16,7 @@ internal sealed class PartCompletion(INodeClient node, DoorScheduler scheduler, 
     /// <summary>Returns the outcome for the client, which is Unknown if that work is not done in time.</summary>
     public async ValueTask<TransactionOutcome> RunAsync(TransactionOutcome outcome, ImmutableArray<PlannedPart> plan)
     {
-        if (outcome.Status != TransactionStatus.Done || node.Level < FeatureLevel.FifthRelease) { return outcome; }
+        if (outcome.Status != TransactionStatus.Done || node.Level < FeatureLevel.ShardPlanners) { return outcome; }
         ShardId? coordinator = outcome.Results.IsEmpty ? TransactionAttempt.CoordinatorOf(plan).Shard : null;
         ImmutableArray<PartResult> results = outcome.Results.IsEmpty
             ? [.. plan.Select(static part => new PartResult(part.Label, default))]

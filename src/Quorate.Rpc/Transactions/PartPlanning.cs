@@ -36,7 +36,7 @@ internal sealed class PartPlanning(INodeClient node, Func<string, RpcService?> s
         (string? token, string? certified) = part.Credentials;
         if (serviceOf(part.Keyspace) is { } service && node.Shows(service.Shard)) { return UserOf(part); }
         if ((token is null ? certified ?? "" : ProtocolLogin.NameOf(token)) is { } name) { return name; }
-        if (node.Level < FeatureLevel.FifthRelease || Find(part.Keyspace) is not { } keyspace) { return ""; }
+        if (node.Level < FeatureLevel.PartOwners || Find(part.Keyspace) is not { } keyspace) { return ""; }
         var router = ShardClient.ForAnyMember(node, TransactionDoor.DoorName);
         var question = new PlanQuestion(
             PlanQuestion.OnlyUser, new(part.Keyspace, [], [], part.Credentials), Seed: 0, "", IsLinearizable: false);
@@ -242,7 +242,7 @@ internal sealed class PartPlanning(INodeClient node, Func<string, RpcService?> s
                 IsReserved = question.IsReserved,
                 Level = node.Level,
             };
-            plans = planner is IShardPlanner wide && request.Level >= FeatureLevel.FifthRelease
+            plans = planner is IShardPlanner wide && request.Level >= FeatureLevel.ShardPlanners
                 ? await wide.PlanAsync(view, request, new(node, wide, stop)).ConfigureAwait(false)
                 : planner.Plan(view, request);
         }
@@ -265,7 +265,7 @@ internal sealed class PartPlanning(INodeClient node, Func<string, RpcService?> s
                 + $"{maxBytes}."));
         }
 
-        ulong owner = node.Level >= FeatureLevel.FifthRelease
+        ulong owner = node.Level >= FeatureLevel.PartOwners
             && (login.Caller?.User ?? login.OfProtocol?.User) is [_, ..] user
             ? ClientId.OwnerOf(ClusterUser.Shown(user))
             : 0;

@@ -90,7 +90,7 @@ internal sealed record PlanQuestion(int Position, RequestedPart Part, ulong Seed
         writer.U64(Seed);
         writer.Text(From);
         writer.U8((byte)((IsLinearizable ? LinearizableFlag : 0) | (IsReserved ? ReservedFlag : 0)));
-        if (level < FeatureLevel.FifthRelease || (Trace is null && !IsRelayed))
+        if (level < FeatureLevel.TracedPlans || (Trace is null && !IsRelayed))
         {
             if (Part.Credentials.OnBehalfOf is { } user) { writer.Text(user); }
             return writer.WrittenMemory;

@@ -212,9 +212,9 @@ internal sealed class TransactionApi(
     private async ValueTask<TransactionError?> AddKeyAsync(
         RequestedKey key, List<PlannedPart> parts, TransactionCall call)
     {
-        if (node.Level < FeatureLevel.SixthRelease)
+        if (node.Level < FeatureLevel.IdempotencyKeys)
         {
-            return node.MemberLevels.Any(static member => member.Level < FeatureLevel.SixthRelease)
+            return node.MemberLevels.Any(static member => member.Level < FeatureLevel.IdempotencyKeys)
                 ? new(400, "not-supported", "Some members run an older version. Upgrade them to use idempotency keys.")
                 : TransactionError.Unavailable("Not all members have confirmed that they support idempotency keys.");
         }

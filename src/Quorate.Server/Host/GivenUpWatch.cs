@@ -39,7 +39,7 @@ internal sealed class GivenUpWatch(RealFileSystem files, PeerStreamFactory strea
     {
         while (!node.GivenUp.IsCompleted)
         {
-            if (node.Level >= FeatureLevel.FifthRelease && await DescribeAsync(node))
+            if (node.Level >= FeatureLevel.GivenUpChecks && await DescribeAsync(node))
             {
                 await TakeAnswersAsync(node);
                 AskMembers();

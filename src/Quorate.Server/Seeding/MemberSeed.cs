@@ -52,7 +52,7 @@ internal sealed class MemberSeed(SeedFile file, INodeClient node, DoorHost doors
         try
         {
             if (await journal.HasAllAsync(AllSteps, stop)) { return null; }
-            if (node.Level < FeatureLevel.FifthRelease) { return Early; }
+            if (node.Level < FeatureLevel.SeedFiles) { return Early; }
             if (node.IsStandby() || node.StatusOf(ShardId.Cluster) is { IsLearner: true })
             {
                 return "a learner or a standby member cannot apply it; start a voting member with the same --seed";

@@ -64,5 +64,5 @@ internal sealed class FeatureLevelInvariant(SimCluster cluster)
     // The run fails in an event of its own, because a completion must not throw, and a door's task would hide that.
     private void Fail(string problem) => cluster.After(0, () => cluster.Demand(false, SimCheck.Logs, problem));
 
-    private static bool MayFollow(int level, int earlier) => level >= earlier || earlier < FeatureLevel.FifthRelease;
+    private static bool MayFollow(int level, int earlier) => level >= earlier || earlier < FeatureLevel.OrderedLevels;
 }

@@ -185,7 +185,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     public KvRefusal Grow(KvCommand.KeyspaceGrow grow, int level, IStoreWriter store, out Keyspace? found)
     {
         KvRefusal refusal = Find(grow.Name, quotaBytes: 0, out found);
-        if (level < FeatureLevel.FifthRelease) { return KvRefusal.Malformed; }
+        if (level < FeatureLevel.KeyspaceGrowth) { return KvRefusal.Malformed; }
         if (refusal != KvRefusal.None) { return refusal; }
         if (catalog.Find(found!.Machine)?.Slots is null || found.HasSites || List.Told.Contains(grow.Name))
         {

@@ -87,7 +87,7 @@ public static class SeedBook
     {
         const int Head = sizeof(ulong) + 1;
         if (command.Payload is not [KvCommand.Format, (byte)KvCommand.Kind.SeedProgress, .. var body]
-            || body.Length % IdBytes != Head || command.Level < FeatureLevel.FifthRelease)
+            || body.Length % IdBytes != Head || command.Level < FeatureLevel.SeedFiles)
         {
             return false;
         }

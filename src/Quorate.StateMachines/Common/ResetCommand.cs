@@ -57,7 +57,7 @@ public sealed record ResetCommand(ulong Id, ulong Seed)
     /// <summary>Returns null for another or a malformed command, and below the feature level.</summary>
     internal static ResetCommand? Read(in CommittedCommand command)
     {
-        if (!Is(command.Payload) || command.Level < FeatureLevel.FifthRelease) { return null; }
+        if (!Is(command.Payload) || command.Level < FeatureLevel.Resets) { return null; }
         var from = new ByteReader(command.Payload[2..]);
         var reset = new ResetCommand(from.U64(), from.U64())
         {

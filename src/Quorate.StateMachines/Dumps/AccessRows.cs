@@ -61,8 +61,7 @@ public class AccessRows
         AuthQueries.User(view, KvUser.Root) is { } root ? IdOf(root) : 0;
 
     /// <summary>The feature level that a well-formed row of the shared users needs.</summary>
-    public static int LevelOf(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
-        AuthStore.NeedsFifthRelease(row, value) ? FeatureLevel.FifthRelease : FeatureLevel.First;
+    public static int LevelOf(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) => AuthStore.LevelOf(row, value);
 
     /// <summary>Says what a well-formed row means for access.</summary>
     public virtual DumpedAccess Inspect(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value)

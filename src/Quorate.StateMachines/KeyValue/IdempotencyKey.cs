@@ -7,7 +7,7 @@ namespace Quorate.StateMachines.KeyValue;
 
 /// <summary>
 /// What a transaction does with an idempotency key, in its part of the keyspace <c>default</c>. It needs
-/// <see cref="FeatureLevel.SixthRelease"/>.
+/// <see cref="FeatureLevel.IdempotencyKeys"/>.
 /// </summary>
 /// <remarks>
 /// The part is <c>2 | hash | owner u64 | epoch + 1 varuint, or 0 | a <see cref="KvPart"/>, or nothing</c>.

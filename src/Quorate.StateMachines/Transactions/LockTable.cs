@@ -22,7 +22,7 @@ public sealed class LockSet
 
     /// <summary>
     /// True if the locks may be stored as hashes, which block every range of names. It needs
-    /// <see cref="FeatureLevel.SixthRelease"/>, and rules out reservations, notes and the lock on the whole shard.
+    /// <see cref="FeatureLevel.PackedLocks"/>, and rules out reservations, notes and the lock on the whole shard.
     /// </summary>
     public bool MayBePacked { get; set; }
 

@@ -103,7 +103,7 @@ public sealed class TransactionBook : IShardTransactions
             Resolve resolve => ApplyResolve(resolve.Attempt, store),
             Forget forget => ApplyForget(forget, store),
             CloseGate close when isSupported =>
-                ApplyCloseGate(close, command.Clock, command.Index, command.Level >= FeatureLevel.FifthRelease),
+                ApplyCloseGate(close, command.Clock, command.Index, command.Level >= FeatureLevel.RenewedDrains),
             OpenGate open => ApplyOpenGate(open.Owner),
             _ => null,
         };
@@ -237,7 +237,7 @@ public sealed class TransactionBook : IShardTransactions
         var part = new StoredPart(
             new(prepare.Attempt, prepare.Coordinator, command.Index, command.Clock, count), command.StampedAt,
             LockTable.Take(store, locks, prepare.Attempt, prepare.Age), prepare.Part, results.WrittenMemory);
-        if (reserved?.Part.Span.SequenceEqual(prepare.Part.Span) == true && command.Level >= FeatureLevel.FifthRelease)
+        if (reserved?.Part.Span.SequenceEqual(prepare.Part.Span) == true && command.Level >= FeatureLevel.RenewedDrains)
         {
             part = part with { HeldSince = reserved.HeldSince ?? reserved.Header.PreparedIn };
             NoteRenewal(prepare.Attempt, part.HeldSince.Value, command.Index);

@@ -77,7 +77,7 @@ public readonly record struct ClientId(UInt128 Id, UInt128 Content)
 {
     /// <summary>
     /// The hash of the user who chose the id. It is 0 without a login, and before
-    /// <see cref="FeatureLevel.FifthRelease"/>. Only Decide and Recall carry it.
+    /// <see cref="FeatureLevel.PartOwners"/>. Only Decide and Recall carry it.
     /// </summary>
     public ulong Owner { get; init; }
 

@@ -111,7 +111,8 @@ public sealed partial class StorageEngine
         !IsSpilling && (!_wasPurgeLast || _tables.Level0Runs < _context.Options.Level0Files);
 
     // A job keeps the feature level with which it started.
-    private EngineContext JobContext => _context with { SeparatesLargeValues = Level >= FeatureLevel.FifthRelease };
+    private EngineContext JobContext =>
+        _context with { SeparatesLargeValues = Level >= FeatureLevel.SeparatedLargeValues };
 
     /// <summary>Returns the next job, or null. All jobs that it has returned may run concurrently.</summary>
     /// <exception cref="CorruptFileException">A file that a compaction filter reads is damaged.</exception>

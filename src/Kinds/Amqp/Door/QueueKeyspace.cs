@@ -48,7 +48,7 @@ internal sealed class QueueKeyspace : KeyspaceHandle, IDisposable
 
     /// <summary>True if the keyspace has left this member, and its AMQP connections can follow it.</summary>
     public bool MovesConnections =>
-        IsRouted && Node.Level >= FeatureLevel.FifthRelease && Find() is not null && IsElsewhere;
+        IsRouted && Node.Level >= FeatureLevel.ConnectionMoves && Find() is not null && IsElsewhere;
 
     /// <summary>Authenticates clients, and finds their rights.</summary>
     public QueueLogins Logins { get; }

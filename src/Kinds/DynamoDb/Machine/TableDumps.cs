@@ -64,11 +64,11 @@ internal sealed class TableDumps(ISlotLayout slots) : DumpContent
         TableRows.KindOf(key) switch
         {
             RowKind.Table when Fields.Whole(value, TableDefinition.Read).Stream is { IsDated: true } =>
-                FeatureLevel.FifthRelease,
+                FeatureLevel.DatedStreams,
             RowKind.Table when value is [TableDefinition.RetiredFormat, ..] => FeatureLevel.TableSettings,
             RowKind.StreamHead => Fields.Whole(value, StreamHead.Read).Segments[^1].Generation switch
             {
-                >= StreamSegment.MinDate => FeatureLevel.FifthRelease,
+                >= StreamSegment.MinDate => FeatureLevel.DatedStreams,
                 >= HistoryEpoch.MinNumber => FeatureLevel.HistoryEpochs,
                 _ => FeatureLevel.First,
             },

@@ -55,7 +55,7 @@ internal static class DumpedRows
     {
         if (row is [0x02, _, _, (byte)'p', ..] && Partition.Read(number: 0, value).HasForgotten)
         {
-            return FeatureLevel.SixthRelease;
+            return FeatureLevel.EarlyBatches;
         }
 
         bool isOfFifthRelease = row switch

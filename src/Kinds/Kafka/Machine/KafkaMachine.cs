@@ -81,7 +81,7 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
         // A busy partition may be free of reservations only now, and never at a step of the conversion.
         bool switches = _state.Conversion.Copy is { IsComplete: true } copy
             && Reservation.Find(store, copy.Number) is null;
-        if ((released is null && !switches) || command.Level < FeatureLevel.FifthRelease) { return; }
+        if ((released is null && !switches) || command.Level < FeatureLevel.HeldRecords) { return; }
         Begin(command, store);
         foreach ((uint number, long first) in released ?? [])
         {

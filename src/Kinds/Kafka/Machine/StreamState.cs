@@ -98,7 +98,7 @@ internal sealed class StreamState(AuthBook users, Func<bool> hasLocks, Partition
     /// <summary>Sets <see cref="HistoryLostAt"/>, because another shard may have lost entries.</summary>
     public void NoteResync()
     {
-        if (Level < FeatureLevel.FifthRelease) { return; }
+        if (Level < FeatureLevel.SequenceGaps) { return; }
         var row = new ByteWriter(10);
         row.VarInt(Clock);
         Store.Put(StreamRows.ResyncedAt, row.Written);

@@ -43,7 +43,7 @@ internal sealed class Call(Dataset data, ReplyWriter reply)
     public bool MayReadAll => Runner.User?.MayReadAll(Spec, Words) ?? true;
 
     /// <summary>True if the commands that list or count keys must leave some out.</summary>
-    public bool HidesKeys => Runner.User is { HasHiddenKeys: true } && Data.Level >= FeatureLevel.FifthRelease;
+    public bool HidesKeys => Runner.User is { HasHiddenKeys: true } && Data.Level >= FeatureLevel.HiddenKeys;
 
     /// <summary>True if they must leave out this key.</summary>
     public bool Hides(ReadOnlySpan<byte> key) => HidesKeys && !Runner.User!.MayRead(key);

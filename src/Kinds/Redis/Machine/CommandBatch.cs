@@ -91,7 +91,7 @@ public sealed class CommandBatch
 
     /// <summary>
     /// True if the pipeline ends before a blocking pop that finds nothing, and before a <see cref="RidingRead"/> that
-    /// exceeds its budget. It needs <see cref="FeatureLevel.SixthRelease"/>.
+    /// exceeds its budget. It needs <see cref="FeatureLevel.DecliningBatches"/>.
     /// </summary>
     public bool MayDecline { get; set; }
 
@@ -330,7 +330,7 @@ public sealed class CommandBatch
 
     /// <summary>
     /// Marks an encoded batch so that the quota admits it, and the machine undoes its scripts if they add data. It
-    /// needs <see cref="FeatureLevel.FifthRelease"/>. Returns false if the batch itself adds data.
+    /// needs <see cref="FeatureLevel.QuotaScripts"/>. Returns false if the batch itself adds data.
     /// </summary>
     public static bool TryForbidGrowth(ByteWriter command)
     {
@@ -341,7 +341,7 @@ public sealed class CommandBatch
 
     /// <summary>
     /// Marks an encoded batch so that the machine refuses its pops, and undoes a script that may have taken a job. It
-    /// needs <see cref="FeatureLevel.FifthRelease"/>.
+    /// needs <see cref="FeatureLevel.AbandonedPops"/>.
     /// </summary>
     public static void MarkClientLeft(ByteWriter command) => command.Patch(2, 1)[0] |= ClientLeft;
 

@@ -352,7 +352,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
 
     // Only the first shard knows all subscriptions.
     private bool NeedsSubscribers(CommandSpec spec) => !IsReplyUnused && spec is { Group: "pubsub", Keys.IsEmpty: true }
-        && data.Head.Slots.First > 0 && data.Level >= FeatureLevel.FifthRelease;
+        && data.Head.Slots.First > 0 && data.Level >= FeatureLevel.OrderedPubSub;
 
     // A door may have an old idea of who has which keys. Here, in the log's turn, there is but one.
     private string? SlotObjection(Arguments words, CommandSpec spec)

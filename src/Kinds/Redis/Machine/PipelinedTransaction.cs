@@ -4,7 +4,7 @@ namespace Quorate.Redis.Machine;
 
 /// <summary>
 /// A transaction within a batch: MULTI, its commands and EXEC, each with its own reply. It watches no key. A door sends
-/// one only from <see cref="FeatureLevel.FifthRelease"/> on, and never divides it between two batches.
+/// one only from <see cref="FeatureLevel.BatchedMulti"/> on, and never divides it between two batches.
 /// </summary>
 public static class PipelinedTransaction
 {

@@ -167,7 +167,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             return;
         }
 
-        if (payload.Span is [OutboxFormat.Format, var operation, ..] && command.Level >= FeatureLevel.FifthRelease)
+        if (payload.Span is [OutboxFormat.Format, var operation, ..] && command.Level >= FeatureLevel.OrderedPubSub)
         {
             reply.Bool(_outbox.TryApply(operation, payload.Span[2..], store));
             return;

@@ -109,7 +109,8 @@ public static class Settings
         new("replica-read-only", "no", Shape.YesNo), new("slave-read-only", "no", Shape.YesNo), new("min-replicas-to-write", "0", Shape.Number), new("min-replicas-max-lag", "10", Shape.Number), new("replica-serve-stale-data", "yes", Shape.YesNo),
         new("repl-backlog-size", "1048576", Shape.Bytes), new("maxmemory-clients", "0", Shape.Bytes), new("replicaof", "", Shape.Fixed), new("slaveof", "", Shape.Fixed), new("port", "6379", Shape.Fixed), new("daemonize", "no", Shape.Fixed),
         new("save", "", Shape.Text), new("appendonly", "yes", Shape.YesNo), new("appendfsync", "always", Shape.Fsync),
-        new("dir", "", Shape.Fixed, FeatureLevel.SixthRelease), new("bind", "", Shape.Fixed, FeatureLevel.SixthRelease),
+        new("dir", "", Shape.Fixed, FeatureLevel.FixedSettings),
+        new("bind", "", Shape.Fixed, FeatureLevel.FixedSettings),
         new("databases", "16", Shape.Fixed), new("cluster-enabled", "no", Shape.Fixed),
         new(MaxMemory, "0", Shape.Bytes), new(MaxMemoryPolicy, "noeviction", Shape.Policy), new("maxmemory-samples", "5", Shape.Number), new("enable-debug-command", "no", Shape.Fixed),
         new(CommandMemoryLimit, CommandMemory.DefaultLimit.ToString(CultureInfo.InvariantCulture), Shape.Bytes),
@@ -304,7 +305,7 @@ public static class Settings
         long maximum = setting.Name switch
         {
             CommandMemoryLimit => CommandMemory.MaxLimit,
-            MaxClients when level < FeatureLevel.FifthRelease => DefaultMaxClients,
+            MaxClients when level < FeatureLevel.ManyClients => DefaultMaxClients,
             MaxClients or IdleTimeout => int.MaxValue,
             _ => long.MaxValue,
         };

@@ -95,7 +95,7 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
             ["slow"] = new JsonArray([.. (Host?.Slow.Recent.After(isSameRun ? asked.Slow : 0) ?? []).Select(slow => Slow(slow.Number, slow.Item))]),
         };
         if (Host?.Slow.Traces is { } traces) { report["traces"] = new JsonArray([.. traces.Recent.After(isSameRun ? asked.Traces : 0).Select(static trace => TraceReport.Of(trace.Number, trace.Item))]); }
-        if (node.Level >= FeatureLevel.FifthRelease && Host is { } host)
+        if (node.Level >= FeatureLevel.TransactionReports && Host is { } host)
         {
             report[TransactionRates.Part] = _transactions.Report(host.Transactions, Environment.TickCount64);
         }

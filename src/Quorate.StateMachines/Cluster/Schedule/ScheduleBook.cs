@@ -151,8 +151,8 @@ public static class ScheduleBook
                 subject, reader.VarInt(), reader.Count(ScheduleRules.MaxBackups), reader.VarInt())
             {
                 Encrypts = knowsKeys && reader.Remaining > 0 && reader.Bool(),
-                AllowsUnencrypted = level >= FeatureLevel.FifthRelease && reader.Remaining > 0 && reader.Bool(),
-                Periods = level >= FeatureLevel.FifthRelease ? ReadPeriods(ref reader) : default,
+                AllowsUnencrypted = level >= FeatureLevel.PlaintextSchedules && reader.Remaining > 0 && reader.Bool(),
+                Periods = level >= FeatureLevel.BackupPeriods ? ReadPeriods(ref reader) : default,
             },
             StepKind.Clear => new ScheduleStep.Clear(),
             StepKind.Request => new ScheduleStep.Request(),

@@ -60,9 +60,11 @@ internal static class AuthStore
         else { _ = Begin(value); }
     }
 
-    /// <summary>True for a well-formed record of any kind that has a key of the cluster or a history.</summary>
-    public static bool NeedsFifthRelease(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
-        ClusterKeys.IsSourceRow(key) || (key[0] == UserKind && ReadUser("", value).History is not null);
+    /// <summary>Returns the feature level that a well-formed record of any kind needs.</summary>
+    public static int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        ClusterKeys.IsSourceRow(key) ? FeatureLevel.ClusterAccessKeys
+        : key[0] == UserKind && ReadUser("", value).History is not null ? FeatureLevel.CredentialRotation
+        : FeatureLevel.First;
 
     public static KvAuthState ReadState(IStoreReader store, ReadOnlySpan<byte> value)
     {

@@ -14,7 +14,9 @@ public sealed record OldPassword(
     public const long UntilRetired = long.MaxValue;
 }
 
-/// <summary>What a user keeps of its earlier passwords. It needs <see cref="FeatureLevel.FifthRelease"/>.</summary>
+/// <summary>
+/// What a user keeps of its earlier passwords. It needs <see cref="FeatureLevel.CredentialRotation"/>.
+/// </summary>
 /// <param name="Binding">The <see cref="KvUser.Binding"/> from before the first change.</param>
 /// <param name="Old">The previous password, until it is retired.</param>
 public sealed record PasswordHistory(ReadOnlyMemory<byte> Binding, OldPassword? Old)

@@ -44,7 +44,8 @@ public sealed class UserSource
 
     /// <summary>The feature level that a copy may need.</summary>
     public int Level =>
-        _keys.Count > 0 || _users.Any(static one => one.User.History is not null) ? FeatureLevel.FifthRelease
+        _keys.Count > 0 ? FeatureLevel.ClusterAccessKeys
+        : _users.Any(static one => one.User.History is not null) ? FeatureLevel.CredentialRotation
         : _roles.Any(static role => role.Grants.Any(static grant => grant.IsNarrow)) ? FeatureLevel.NarrowGrants
         : FeatureLevel.ClusterUsers;
 

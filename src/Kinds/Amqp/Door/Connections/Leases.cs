@@ -24,8 +24,8 @@ internal sealed class Leases(QueueKeyspace keyspace) : IDisposable
     public int Milliseconds { get; } =
         Math.Max(QueueLimits.LeaseMilliseconds, 5000 + (5 * keyspace.Node.ElectionMilliseconds));
 
-    /// <summary>True if all members know the operations of <see cref="FeatureLevel.FifthRelease"/>.</summary>
-    public bool IsFifthRelease => keyspace.Node.Level >= FeatureLevel.FifthRelease;
+    /// <summary>True if all members know the operations of a rule of <see cref="FeatureLevel"/>.</summary>
+    public bool Has(int rule) => keyspace.Node.Level >= rule;
 
     /// <summary>Opens a connection, or takes over one that is moving. Returns null if that may succeed later.</summary>
     /// <exception cref="ProtocolException">The machine has refused the client.</exception>
@@ -39,7 +39,10 @@ internal sealed class Leases(QueueKeyspace keyspace) : IDisposable
 
         // A restored shard may have a lease of this run. Renewing it would keep its closed connections for ever.
         (ulong member, ulong run) = (keyspace.Node.Node.Value, token ^ shard.Value);
-        if (moving is null) { batch.OpenConnection(member, run, description, IsFifthRelease ? Milliseconds : null); }
+        if (moving is null)
+        {
+            batch.OpenConnection(member, run, description, Has(FeatureLevel.SuspendedLeases) ? Milliseconds : null);
+        }
         else if (moving.Shard == shard) { batch.MoveConnection(member, run, moving.Id, moving.Lease, Milliseconds); }
         else { throw EndedOnItsWay(); }
         ProposeResult result = await keyspace.ShardClient.ProposeHereAsync(shard, batch.Finish()).ConfigureAwait(false);

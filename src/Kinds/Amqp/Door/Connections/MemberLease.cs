@@ -220,7 +220,10 @@ internal sealed class MemberLease : ShardObserver
         long now = _keyspace.Scheduler.ForConnections.CoarseMilliseconds;
         Volatile.Write(ref _renewAt, now + RenewalMilliseconds);
         var batch = new BatchWriter(QueueQueries.DefaultHost, KvCaller.Member);
-        if (_owner.IsFifthRelease) { batch.RenewLease(Id, Milliseconds, Volatile.Read(ref _suspension)); }
+        if (_owner.Has(FeatureLevel.SuspendedLeases))
+        {
+            batch.RenewLease(Id, Milliseconds, Volatile.Read(ref _suspension));
+        }
         else { batch.RenewLease(Id); }
         ProposeResult result =
             await _keyspace.ShardClient.ProposeHereAsync(Shard, batch.Finish()).ConfigureAwait(false);

@@ -89,7 +89,7 @@ internal sealed class Session
         else
         {
             _hasSentClose = true;
-            if (IsInterrupted && _leases.IsFifthRelease)
+            if (IsInterrupted && _leases.Has(FeatureLevel.Interruptions))
             {
                 Batches.Add(new(Method.None, null, StepTraits.Internal)).Interrupt();
             }

@@ -36,7 +36,7 @@ internal sealed record AdminCall(
     public long Now { get; } = Node.AgreedTime.ToUnixTimeMilliseconds();
 
     /// <summary>False while members of an earlier release keep the machine from counting rates.</summary>
-    public bool HasRates => Node.Level >= FeatureLevel.FifthRelease;
+    public bool HasRates => Node.Level >= FeatureLevel.QueueStatistics;
 
     /// <summary>The unacknowledged messages of the view.</summary>
     public HeldMessages Held => field ??= new(View);
@@ -86,10 +86,10 @@ internal sealed record AdminCall(
     /// <summary>Returns the milliseconds since a Unix time, or null.</summary>
     public long? AgeOf(long? time) => time > Now ? 0 : Now - time;
 
-    /// <summary>Refuses a call that members of an earlier release could not apply.</summary>
-    public void RequireFifthRelease()
+    /// <summary>Refuses the call unless all members know a rule of <see cref="FeatureLevel"/>.</summary>
+    public void Require(int rule)
     {
-        if (Node.Level < FeatureLevel.FifthRelease)
+        if (Node.Level < rule)
         {
             throw new ManagementException(501, "This call works once all members are upgraded.");
         }

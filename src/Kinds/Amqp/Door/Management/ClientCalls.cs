@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Quorate.Amqp.Machine;
+using Quorate.Core;
 using Quorate.StateMachines.Common;
 
 namespace Quorate.Amqp.Door.Management;
@@ -28,7 +29,7 @@ internal static class ClientCalls
 
     public static async ValueTask CloseAsync(AdminCall call, IEnumerable<Connection> connections)
     {
-        call.RequireFifthRelease();
+        call.Require(FeatureLevel.QueueOperatorCalls);
         foreach (Connection one in connections.ToList())
         {
             await call.RunAsync(one.VirtualHost, batch => batch.EvictConnection(one.Id)).ConfigureAwait(false);

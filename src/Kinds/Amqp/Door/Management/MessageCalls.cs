@@ -94,7 +94,7 @@ internal static class MessageCalls
 
     private static async ValueTask TakeAsync(AdminCall call, QueueDefinition queue, int count, Form form, bool rejects)
     {
-        if (rejects) { call.RequireFifthRelease(); }
+        if (rejects) { call.Require(FeatureLevel.QueueOperatorCalls); }
         List<Entry> taken = ReceiptOperations.Received(await call.RunAsync(
             queue.VirtualHost, batch => batch.Receive(queue.Name, count, HoldMilliseconds)).ConfigureAwait(false));
         ReadResult read =

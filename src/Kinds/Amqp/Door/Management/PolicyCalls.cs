@@ -9,7 +9,7 @@ internal static class PolicyCalls
 {
     public static async ValueTask PutAsync(AdminCall call, string name)
     {
-        bool maySet = call.Rights.IsRoot && call.Node.Level >= FeatureLevel.FifthRelease;
+        bool maySet = call.Rights.IsRoot && call.Node.Level >= FeatureLevel.QueuePolicies;
         if (!maySet && await TrySetDeliveryLimitAsync(call, name).ConfigureAwait(false)) { return; }
         if (!long.TryParse(call.Field("priority")?.ToString() ?? "0", CultureInfo.InvariantCulture, out long priority))
         {
@@ -34,7 +34,7 @@ internal static class PolicyCalls
     private static async ValueTask<bool> ChangeAsync(AdminCall call, Action<BatchWriter> write)
     {
         if (!call.Rights.IsRoot) { throw ManagementException.Denied("Only an administrator can change policies."); }
-        call.RequireFifthRelease();
+        call.Require(FeatureLevel.QueuePolicies);
         OpResult result = await call.RunAsync(call.VirtualHost(), batch =>
         {
             write(batch);

@@ -65,7 +65,7 @@ internal static class QueueAttributes
     {
         INodeClient node = call.Session.Keyspace.Node;
         FieldTable attributes = Read(call.Input, node.RequiresEncryption);
-        if (node.Level < FeatureLevel.FifthRelease) { return attributes; }
+        if (node.Level < FeatureLevel.SqsDetails) { return attributes; }
         foreach ((string name, Parameters value) in call.Input.Pairs("Attributes"))
         {
             if (name is not (SqsAttributes.RedrivePolicy or SqsAttributes.RedriveAllowPolicy)) { continue; }

@@ -20,7 +20,7 @@ internal static class TopicJson
     /// <exception cref="PartRefusedException">It is invalid.</exception>
     public static TopicStep Read(JsonElement operation, PartRequest request)
     {
-        if (request.Level < FeatureLevel.FifthRelease)
+        if (request.Level < FeatureLevel.SnsTopics)
         {
             throw new PartRefusedException("SNS topics work once all members are upgraded.");
         }

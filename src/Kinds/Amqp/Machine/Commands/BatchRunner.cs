@@ -81,7 +81,8 @@ internal static class BatchRunner
         Dictionary<long, Outcome>? stopped = null;
         (bool isLater, long transacting) = (false, -1);
         bool isChecking = false;
-        int maxCopies = state.IsFifthRelease ? state.Budgets.CopiesPerCommand : QueueLimits.CopiesPerCommand;
+        int maxCopies =
+            state.Has(FeatureLevel.QueueBudgets) ? state.Budgets.CopiesPerCommand : QueueLimits.CopiesPerCommand;
         while (from.Remaining > 0)
         {
             var arguments = new ByteReader(Next(ref from, out Op operation, out long channel));

@@ -169,7 +169,8 @@ public static class ExchangeOperations
             ?? (source is null ? Refusals.NoExchange(state, wanted.Source)
                 : !isToExchange ? Guards.FindQueue(state, name, need, out _)
                 : state.Host.Exchanges.ContainsKey(name) ? null : Refusals.NoExchange(state, name));
-        if (!adds && current is null && refusal?.Code == ReplyCode.ResourceLocked && state.IsFifthRelease)
+        if (!adds && current is null && refusal?.Code == ReplyCode.ResourceLocked
+            && state.Has(FeatureLevel.RabbitMqDetails))
         {
             return default;
         }

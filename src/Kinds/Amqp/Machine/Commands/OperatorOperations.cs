@@ -19,7 +19,7 @@ public static class OperatorOperations
     internal static OpResult EvictConnection(QueueState state, ref ByteReader from)
     {
         long id = from.VarInt();
-        if (!from.AtEnd || !state.IsFifthRelease) { return Refusals.Malformed; }
+        if (!from.AtEnd || !state.Has(FeatureLevel.QueueOperatorCalls)) { return Refusals.Malformed; }
         if (!state.Rights.IsRoot && state.Sessions.Connection(id) is { } found
             && found.Caller.User != state.Caller.User)
         {
@@ -33,7 +33,7 @@ public static class OperatorOperations
     internal static OpResult RejectReceived(QueueState state, ref ByteReader from)
     {
         (string name, var receipt) = (from.CleanName(), Receipt.Read(ref from));
-        if (!from.AtEnd || !state.IsFifthRelease) { return Refusals.Malformed; }
+        if (!from.AtEnd || !state.Has(FeatureLevel.QueueOperatorCalls)) { return Refusals.Malformed; }
         if (Guards.FindQueue(state, name, Need.Read, out LiveQueue queue) is { } refusal) { return refusal; }
         if (receipt.Owner != queue.Id || QueueQueries.Taken(state.Store, receipt) is not { } taken)
         {

@@ -19,7 +19,7 @@ public static class PolicyOperations
     {
         StandingPolicy? wanted = sets ? StandingPolicy.Read(ref from) with { VirtualHost = state.Host.Name } : null;
         string name = wanted?.Name ?? from.Name();
-        if (!from.AtEnd || !state.IsFifthRelease) { return Refusals.Malformed; }
+        if (!from.AtEnd || !state.Has(FeatureLevel.QueuePolicies)) { return Refusals.Malformed; }
         string what = $"policy '{name}' in vhost '{state.Host.Name}'";
         if (!state.Rights.IsRoot) { return Refusals.Denied(state, "configure", what); }
         StandingPolicy? old = Array.Find(state.Host.Policies, one => one.Name == name);

@@ -60,7 +60,7 @@ public static class QueueOperations
     internal static OpResult Declare(
         QueueState state, string name, Traits traits, FieldTable arguments, FieldTable? policy)
     {
-        traits = state.IsFifthRelease ? traits | Traits.Typed : traits & ~Traits.Typed;
+        traits = state.Has(FeatureLevel.TypedQueues) ? traits | Traits.Typed : traits & ~Traits.Typed;
         bool isExclusive = traits.HasFlag(Traits.Exclusive);
         if (name.Length == 0 || (isExclusive && state.Connection is null)) { return Refusals.Malformed; }
         var wanted = new QueueDefinition(
@@ -123,7 +123,7 @@ public static class QueueOperations
         long ready = queue.Counts.Ready;
         bool isUsed = ifUnused && queue.Consumers.Count > 0;
         bool isEmpty = ready == 0 && !state.DeadLetters.MayWaitLong(queue);
-        string? objection = ifEmpty && !isEmpty && (state.IsFifthRelease || !isUsed) ? "not empty"
+        string? objection = ifEmpty && !isEmpty && (state.Has(FeatureLevel.RabbitMqDetails) || !isUsed) ? "not empty"
             : isUsed ? "in use"
             : state.DeadLetters.ArePaused(queue) ? "has dead letters at a paused route; resume it, or purge the queue"
             : null;

@@ -1,3 +1,5 @@
+using Quorate.Core;
+
 namespace Quorate.Amqp.Machine;
 
 /// <summary>Finishes the overdue work of a queue before a command sees the queue, or tells it to wait.</summary>
@@ -12,7 +14,7 @@ internal sealed class CatchUp(QueueState state)
 
     /// <summary>False if no queue is behind. It only saves work, and may be true on one replica alone.</summary>
     public bool MayBeNeeded =>
-        state.IsFifthRelease && (state.Holdings.HasReturns || state.Lines.Next <= state.Head.Due);
+        state.Has(FeatureLevel.QueueCatchUp) && (state.Holdings.HasReturns || state.Lines.Next <= state.Head.Due);
 
     public void Begin(ulong entry)
     {

@@ -52,17 +52,17 @@ internal static class DumpedRows
         RowKind.Lease => Rows.Decode(value, Lease.Read).IsSuspended,
         RowKind.Counts => Rows.Decode(value, QueueCounts.Read).Traffic is not null,
         RowKind.Ready or RowKind.Blocked or RowKind.Taken or RowKind.Delayed =>
-            Rows.Decode(value, Entry.Read).NeedsFifthRelease,
+            Rows.Decode(value, Entry.Read).HasLaterFields,
         RowKind.Connection => Rows.Decode(value, Connection.Read).Opened != 0,
         RowKind.Channel => Rows.Decode(value, ChannelState.Read).TakesBursts,
         RowKind.Exchange => Rows.Decode(value, ExchangeDefinition.Read) is { Author: not null } or { IsSns: true },
         RowKind.Queue => Rows.Decode(value, QueueDefinition.Read) is var queue
-            && (queue.Traits.HasFlag(Traits.Typed) || queue.NeedsFifthRelease),
+            && (queue.Traits.HasFlag(Traits.Typed) || queue.HasAuthorOrPolicy),
         RowKind.Binding => Rows.Decode(value, BindingDefinition.Read) is { Source: ExchangeDefinition.TraceName }
             or { Destination: ExchangeDefinition.TraceName }
             or { Author: not null },
         RowKind.Sweep => Rows.Decode(value, Sweep.Read) is { Deleted: not null } sweep
-            && (sweep.SentThrough != 0 || DeadLetterLine.Has(sweep.Lower) || sweep.Deleted.NeedsFifthRelease),
+            && (sweep.SentThrough != 0 || DeadLetterLine.Has(sweep.Lower) || sweep.Deleted.HasAuthorOrPolicy),
         RowKind.ExchangeDelays or RowKind.LateReceipt or RowKind.Timer or RowKind.TimerTurn or RowKind.Policy => true,
         _ => false,
     };

@@ -19,7 +19,7 @@ internal static class Outages
     {
         bool isOutdated = state.Head.DateLead is { } known
             ? Math.Abs(lead - known) > LeadTolerance
-            : level >= FeatureLevel.FifthRelease;
+            : level >= FeatureLevel.CountedOutages;
         if (isOutdated && state.HasTimer(store)) { state.Change(state.Head).DateLead = lead; }
     }
 
@@ -31,7 +31,7 @@ internal static class Outages
         if (length <= Margin || !state.HasTimer(store)) { return; }
         state.Change(state.Head).Downtime += length - Margin;
         state.Head.DateLead = now - clock;
-        state.Begin(store, clock, now, FeatureLevel.FifthRelease);
+        state.Begin(store, clock, now, FeatureLevel.CountedOutages);
 
         // No member could renew its lease, and no client could use its queue.
         state.Sessions.ExtendLeases(length);

@@ -31,6 +31,7 @@ internal sealed class QueueState
     private readonly StepBudgets _budgets;
     private (KvAuthState Users, RouteRights Rights)? _routes;
     private KvAuthState? _usersOfStep;
+    private int _level;
 
     public QueueState(IStoreReader store, StepBudgets budgets)
     {
@@ -57,10 +58,10 @@ internal sealed class QueueState
 
     public CatchUp CatchUp { get; }
 
-    public StepBudgets Budgets => IsFifthRelease ? _budgets : StepBudgets.Default;
+    public StepBudgets Budgets => Has(FeatureLevel.QueueBudgets) ? _budgets : StepBudgets.Default;
 
     /// <summary>The time of a timer that continues unfinished work. Its line is behind until it has fired.</summary>
-    public long Overdue => IsFifthRelease ? Head.Due : Clock;
+    public long Overdue => Has(FeatureLevel.TimerLines) ? Head.Due : Clock;
 
     public TopologyBook Topology { get; }
 
@@ -91,9 +92,6 @@ internal sealed class QueueState
     /// <summary>True if the feature level has the rules of <see cref="ServerNamedQueues"/>.</summary>
     public bool ChecksServerNames { get; private set; }
 
-    /// <summary>True if the step has the rules of <see cref="FeatureLevel.FifthRelease"/>.</summary>
-    public bool IsFifthRelease { get; private set; }
-
     /// <summary>True from a restore or a recovery until the next id is given out.</summary>
     public bool IsEpochUnused => Head.LastId < _epoch.FirstId;
 
@@ -110,7 +108,7 @@ internal sealed class QueueState
     public QueueRights Rights { get; set; }
 
     /// <summary>The author of a <see cref="Route"/> that the command sets up; null if it needs none.</summary>
-    public string? Author => IsFifthRelease ? Route.AuthorOf(Rights) : null;
+    public string? Author => Has(FeatureLevel.IndirectRights) ? Route.AuthorOf(Rights) : null;
 
     /// <summary>The state of the keyspace's users.</summary>
     public KvAuthState Users => _usersOfStep ??= AuthQueries.State(Store);
@@ -137,14 +135,19 @@ internal sealed class QueueState
         }
     }
 
+    /// <summary>True if the step follows a rule of <see cref="FeatureLevel"/>.</summary>
+    public bool Has(int rule) => _level >= rule;
+
     /// <summary>Begins a command or a timer. Call <c>Dispatcher.Run</c> at its end.</summary>
     public void Begin(IStoreWriter store, long clock, long now, int level)
     {
         ChecksServerNames = level >= ServerNamedQueues.Level;
-        IsFifthRelease = level >= FeatureLevel.FifthRelease || Head.DateLead is not null;
-        Topology.ShowTrace(IsFifthRelease);
+
+        // Only an entry of that level or a later one can have stored the date's lead.
+        _level = Head.DateLead is null ? level : Math.Max(level, FeatureLevel.CountedOutages);
+        Topology.ShowTrace(Has(FeatureLevel.RabbitMqDetails));
         _mayChangeSome.Clear();
-        (_users.IsStrict, _usersOfStep) = (IsFifthRelease, null);
+        (_users.IsStrict, _usersOfStep) = (Has(FeatureLevel.HostGrants), null);
         (Store, Clock, Now, Budget) = (store, clock + Head.Downtime, now, Budgets.RowsPerCommand);
         (Connection, Channel, Rights, IsShort, IsInterrupted) = (null, 0, default, false, false);
         Dispatcher.Begin();
@@ -199,7 +202,7 @@ internal sealed class QueueState
 
     public void AddTimer(long time, TimerKind kind, ReadOnlySpan<byte> what)
     {
-        if (IsFifthRelease) { Lines.Add(time, kind, what); }
+        if (Has(FeatureLevel.TimerLines)) { Lines.Add(time, kind, what); }
         else { Agenda.Add(Store, time, (byte)kind, what); }
     }
 

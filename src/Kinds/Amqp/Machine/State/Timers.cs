@@ -9,13 +9,13 @@ internal static class Timers
     public static void Run(QueueState state, long due)
     {
         // A leader may send a timer for a deadline that was canceled. That must not change the state.
-        if (state.IsFifthRelease && !HasWork(state, due)) { return; }
+        if (state.Has(FeatureLevel.TimerLines) && !HasWork(state, due)) { return; }
         int floor = state.Budget - state.Budgets.RowsPerTimer;
         if (due > state.Head.Due) { state.Change(state.Head).Due = due; }
         state.Sessions.SuspendRestored();
 
         // A change of the keyspace's own users is no step of this machine, and a timer can deliver messages.
-        if (state.IsFifthRelease) { state.Sessions.FollowUsers(state.Users, mayPublish: true); }
+        if (state.Has(FeatureLevel.IndirectRights)) { state.Sessions.FollowUsers(state.Users, mayPublish: true); }
         state.Sessions.EndDueLeases(due);
         while (state.Budget > floor && state.Agenda.Take(state.Store, due) is { Count: > 0 } timers)
         {

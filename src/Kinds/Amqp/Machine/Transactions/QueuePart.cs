@@ -18,11 +18,11 @@ public sealed record AckStep(Receipt Receipt) : PartStep;
 /// <param name="Encoded">What <see cref="Message.Write"/> wrote.</param>
 public sealed record PublishStep(string VirtualHost, bool IsMandatory, ReadOnlyMemory<byte> Encoded) : PartStep
 {
-    /// <summary>Null for the rules of an AMQP publish. Terms need <see cref="FeatureLevel.FifthRelease"/>.</summary>
+    /// <summary>Null for the rules of an AMQP publish. Terms need <see cref="FeatureLevel.PublishTerms"/>.</summary>
     public SendTerms? Terms { get; init; }
 }
 
-/// <summary>Publishes to an SNS topic. It needs <see cref="FeatureLevel.FifthRelease"/>.</summary>
+/// <summary>Publishes to an SNS topic. It needs <see cref="FeatureLevel.SnsTopics"/>.</summary>
 /// <param name="Topic">The topic's name.</param>
 /// <param name="Message">The message.</param>
 public sealed record TopicStep(string Topic, TopicMessage Message) : PartStep;

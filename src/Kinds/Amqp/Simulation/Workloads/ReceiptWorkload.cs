@@ -105,7 +105,7 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
 
     protected override void Start(Prng random, long end)
     {
-        if (Cluster.Options.Level >= FeatureLevel.FifthRelease) { Cluster.After(0, () => CreateSteps(end)); }
+        if (Cluster.Options.Level >= FeatureLevel.SnsTopics) { Cluster.After(0, () => CreateSteps(end)); }
         for (int i = 0; i < Clients; i++)
         {
             (Prng publisher, Prng consumer) = (random.Split(0), random.Split(1));

@@ -33,7 +33,7 @@ internal sealed class QuotaAdvice(TableKeyspace keyspace)
     // Each region has its own streams, and the quota for itself.
     private async Task<long> MeasureAsync(Keyspace map)
     {
-        if (keyspace.Node.Level < FeatureLevel.FifthRelease) { return 0; }
+        if (keyspace.Node.Level < FeatureLevel.StreamQuotas) { return 0; }
         IEnumerable<ShardId> shards =
             map.HasRegions ? keyspace.Sites.Heard(map).Take(1) : map.HasSites ? [map.Shard] : map.Shards;
         ReadResult?[] results = await Task.WhenAll(shards.Select(ReadAsync)).ConfigureAwait(false);

@@ -20,7 +20,7 @@ internal sealed class RetiredStreamJob(TableKeyspace keyspace) : IShardJob
         && (end.Due <= keyspace.Node.ReachedTime.ToUnixTimeMilliseconds() || IsOverQuota);
 
     // No request deletes a retired stream, so users could not free its space otherwise.
-    private bool IsOverQuota => keyspace.Node.Level >= FeatureLevel.FifthRelease
+    private bool IsOverQuota => keyspace.Node.Level >= FeatureLevel.StreamQuotas
         && keyspace.Current is { } map && keyspace.Node.IsOverQuota(map.Shard);
 
     /// <inheritdoc/>

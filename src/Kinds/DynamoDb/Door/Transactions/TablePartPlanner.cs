@@ -141,7 +141,7 @@ internal sealed class TablePartPlanner : IPartPlanner
     {
         var parameters = new Parameters(Parameters.Expect(condition, JsonValueKind.Object));
         if (!parameters.Has("Item")) { return Read(condition, WriteAction.Check, "Key", "ConditionExpression"); }
-        if (level < FeatureLevel.FifthRelease)
+        if (level < FeatureLevel.ItemConditions)
         {
             throw new PartRefusedException(
                 "A condition on a whole item needs all members upgraded. Until then, name the attributes to read.");

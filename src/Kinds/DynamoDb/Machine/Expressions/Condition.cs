@@ -66,7 +66,7 @@ public abstract partial record Condition
 
     /// <summary>
     /// Holds if the item has exactly these attributes, which no expression can say. It needs
-    /// <see cref="FeatureLevel.FifthRelease"/>.
+    /// <see cref="FeatureLevel.ItemConditions"/>.
     /// </summary>
     public sealed record SameItem(Item Expected) : Condition
     {

@@ -92,7 +92,7 @@ internal static class StreamJournal
     private static StreamSegment NextSegment(
         TableState state, StreamDefinition stream, StreamHead head, long start, HistoryEpoch epoch = default)
     {
-        long lowest = stream.IsDated || state.Level >= FeatureLevel.FifthRelease
+        long lowest = stream.IsDated || state.Level >= FeatureLevel.DatedStreams
             ? Math.Max(Math.Max(state.Wall, epoch.Milliseconds), StreamSegment.FirstDateOf(stream) + 1)
             : epoch.Number;
         return new(Math.Max(head.Segments[^1].Generation + 1, lowest), state.Head.Slots.First, start, start);

@@ -15,7 +15,7 @@ internal sealed class Catalogue(TableState state)
     public int Count => _count ??= TableQueries.Names(state.Store).Count();
 
     /// <summary>True if other shards copy it, which the map of a command's member may not show yet.</summary>
-    public bool HasCopies => state.Head.IsSharded && state.Level >= FeatureLevel.FifthRelease;
+    public bool HasCopies => state.Head.IsSharded && state.Level >= FeatureLevel.KeyspaceGrowth;
 
     private Dictionary<long, TableDefinition>.ValueCollection Retired =>
         (_retired ??= TableQueries.Retired(state.Store).ToDictionary(static stream => stream.Id)).Values;
@@ -59,7 +59,7 @@ internal sealed class Catalogue(TableState state)
                 {
                     Id = NextRevision(),
                     Created = NextLabel(table.Name, old),
-                    IsDated = state.Level >= FeatureLevel.FifthRelease,
+                    IsDated = state.Level >= FeatureLevel.DatedStreams,
                 }
                 : table.Stream,
             Expiry = table.Expiry is { Id: 0 } ? table.Expiry with { Id = NextRevision() } : table.Expiry,

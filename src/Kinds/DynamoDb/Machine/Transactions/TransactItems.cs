@@ -46,7 +46,7 @@ public sealed record TransactItems(ImmutableArray<ItemWrite> Writes, Invocation?
 
     internal override TableReply Apply(TableState state)
     {
-        if (state.Head.IsSharded && state.Level < FeatureLevel.FifthRelease) { return new(ReplyStatus.Malformed); }
+        if (state.Head.IsSharded && state.Level < FeatureLevel.KeyspaceGrowth) { return new(ReplyStatus.Malformed); }
         if (state.Invocations.Find(TokenSlot, Invocation) is { } earlier) { return earlier; }
         if (state.Head.IsSharded) { return new(ReplyStatus.Moved); }
         if (WriteSet.Locate(state, Writes, out WriteSet set) is { } refusal) { return refusal; }

@@ -22,7 +22,8 @@ internal static class OffsetCommitApi
             each => new ToldOffset(topic.Name, each.Index, each.Offset, each.LeaderEpoch, each.Metadata ?? "")));
         var errors = new Queue<StreamError>();
         StreamError failure = StreamError.None;
-        bool isConsumer = call.Session.Keyspace.Node.Level >= FeatureLevel.FifthRelease && !IsReset(call, who, offsets);
+        bool isConsumer =
+            call.Session.Keyspace.Node.Level >= FeatureLevel.OffsetWriters && !IsReset(call, who, offsets);
         bool isStored = request.RetentionMs <= 0
             && await IsStoredAsync(call, group, who, offsets, isConsumer).ConfigureAwait(false);
         IEnumerable<ToldOffset[]> parts = offsets.Chunk(GroupRequests.MaxOffsetsPerCommand).DefaultIfEmpty([]);

@@ -143,7 +143,7 @@ internal static class ProduceApi
     }
 
     // A refusal would break the order of the connection's commands, so the door cannot wait for one.
-    private static bool IsOverQuota(KafkaKeyspace keyspace) => keyspace.Node.Level >= FeatureLevel.FifthRelease
+    private static bool IsOverQuota(KafkaKeyspace keyspace) => keyspace.Node.Level >= FeatureLevel.QuotaTombstones
         && keyspace.Find() is { } first && keyspace.Node.IsOverQuota(first);
 
     // Returns the last command for the shard, or a new one if that has no room.

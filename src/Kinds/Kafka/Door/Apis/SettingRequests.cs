@@ -49,7 +49,7 @@ internal static class SettingRequests
 
     /// <summary>Refuses a topic setting that members of an earlier release would ignore.</summary>
     public static Objection ObjectionToLevel(KafkaKeyspace keyspace, IEnumerable<string> names) =>
-        keyspace.Node.Level < FeatureLevel.FifthRelease && names.Contains(TopicHash.SettingName, StringComparer.Ordinal)
+        keyspace.Node.Level < FeatureLevel.KeyHashes && names.Contains(TopicHash.SettingName, StringComparer.Ordinal)
             ? new(StreamError.InvalidConfig, $"{TopicHash.SettingName} can be set once all members are upgraded.")
             : default;
 

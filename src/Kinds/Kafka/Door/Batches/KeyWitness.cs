@@ -32,7 +32,7 @@ internal sealed class KeyWitness(KafkaSession session)
     public bool Begin(string topic)
     {
         _keys.Clear();
-        return session.Keyspace.Node.Level >= FeatureLevel.FifthRelease
+        return session.Keyspace.Node.Level >= FeatureLevel.KeyHashes
             && !(_watches.GetValueOrDefault(topic)?.SettledAt is { } settled
                 && session.Keyspace.Scheduler.GetElapsedTime(settled) < Pause);
     }

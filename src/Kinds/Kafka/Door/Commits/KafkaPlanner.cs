@@ -88,7 +88,8 @@ internal sealed class KafkaPlanner : IShardPlanner
             .. request.Conditions.Select(CommitJson.ReadCondition),
             .. request.Operations.Select(CommitJson.ReadOperation),
         ];
-        if (request.Level < FeatureLevel.FifthRelease && steps.Any(static step => step.Action == CommitAction.Attempt))
+        if (request.Level < FeatureLevel.RecordAttempts
+            && steps.Any(static step => step.Action == CommitAction.Attempt))
         {
             throw new PartRefusedException(
                 "Not all members have confirmed that they support \"attempt\".", TransactionStatus.Unavailable);

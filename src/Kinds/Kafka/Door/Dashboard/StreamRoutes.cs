@@ -118,7 +118,7 @@ internal static class StreamRoutes
             var call = new StreamCall(client, question, keyspace, node, door.Memory, time.Token)
             {
                 Choices = usable,
-                ConnectToRegistry = node.Level < FeatureLevel.FifthRelease
+                ConnectToRegistry = node.Level < FeatureLevel.SchemaRegistry
                     ? null
                     : () => HttpDoorClient.Connect<KafkaServer>(
                         host, keyspace, request, MaxSchemaBytes, RegistryConnection.Scheme.Tls), // It has no host name.

@@ -62,7 +62,7 @@ internal sealed class RegistryLogin(HttpSession session, KafkaKeyspace keyspace)
         }
     }
 
-    private ShardId FindShard() => keyspace.Node.Level < FeatureLevel.FifthRelease
+    private ShardId FindShard() => keyspace.Node.Level < FeatureLevel.SchemaRegistry
         ? throw new RegistryException(
             RegistryError.Unavailable, "Not all members have confirmed that they support the schema registry.")
         : keyspace.Find() ?? throw new RegistryException(

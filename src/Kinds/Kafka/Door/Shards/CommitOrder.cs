@@ -15,7 +15,7 @@ internal static class CommitOrder
 {
     /// <summary>True if a commit needs no order only because this member knows of no conversion yet.</summary>
     public static bool ReliesOnOneShard(KafkaKeyspace keyspace) =>
-        keyspace is { HasStandbyMembers: true, Sharded: null, Node.Level: >= FeatureLevel.FifthRelease };
+        keyspace is { HasStandbyMembers: true, Sharded: null, Node.Level: >= FeatureLevel.KeyspaceGrowth };
 
     /// <summary>Writes what precedes the commit, if anything does. Returns false if the client must retry.</summary>
     public static async ValueTask<bool> BeginAsync(

@@ -16,7 +16,7 @@ namespace Quorate.Kafka.Door.Shards;
 /// answer    for each that the shard has: number u32 | extent bytes | time | offset | batches bytes | aborted bytes...
 /// extent    PartitionExtent | epoch varuint | n x EpochStart; only the first part in epoch 0
 /// </code>
-/// From <see cref="FeatureLevel.FifthRelease"/> on, a question sets bit 1 of its second byte. Each answer then ends
+/// From <see cref="FeatureLevel.HeldRecords"/> on, a question sets bit 1 of its second byte. Each answer then ends
 /// with held offsets varint | holder text.
 /// </remarks>
 internal sealed class PartitionQuery(

@@ -133,7 +133,7 @@ internal sealed class PartitionViews : IDisposable
         foreach (IGrouping<ShardId, (uint Number, PartitionRead Read)> shard in byShard)
         {
             if (!_session.UsesOneMember || !client.IsAway(shard.Key)) { continue; }
-            bool hasHolds = client.Node.Level >= FeatureLevel.FifthRelease;
+            bool hasHolds = client.Node.Level >= FeatureLevel.HeldRecords;
             var query = new PartitionQuery(
                 level == ReadLevel.Linearizable, _isCommitted, hasHolds, Math.Max(0, room),
                 shard.DistinctBy(static each => each.Number)

@@ -20,7 +20,9 @@ public enum CommitAction : byte
     /// <summary>Reads a group's committed offset.</summary>
     Read = 4,
 
-    /// <summary>Counts an attempt at the group's next record. Needs <see cref="FeatureLevel.FifthRelease"/>.</summary>
+    /// <summary>
+    /// Counts an attempt at the group's next record. Needs <see cref="FeatureLevel.RecordAttempts"/>.
+    /// </summary>
     Attempt = 5,
 }
 

@@ -24,7 +24,7 @@ public static class CommitOffsets
     /// <param name="who">Whom the client says to be.</param>
     /// <param name="keptFor">Milliseconds; 0 or less: as long as all are.</param>
     /// <param name="offsets">How far it is.</param>
-    /// <param name="isConsumer">Must be false below <see cref="FeatureLevel.FifthRelease"/>.</param>
+    /// <param name="isConsumer">Must be false below <see cref="FeatureLevel.OffsetWriters"/>.</param>
     public static void Write(
         ByteWriter to, string group, in MemberClaim who, long keptFor, IEnumerable<ToldOffset> offsets,
         bool isConsumer = false)

@@ -27,7 +27,7 @@ public sealed record ConsumerReport(MemberClaim Who)
 
     /// <summary>
     /// The session timeout that a consumer of <c>/v1/messages</c> has chosen, in milliseconds; null for that of the
-    /// group. It needs <see cref="FeatureLevel.SixthRelease"/>.
+    /// group. It needs <see cref="FeatureLevel.ChosenSessions"/>.
     /// </summary>
     public int? SessionTimeout { get; init; }
 

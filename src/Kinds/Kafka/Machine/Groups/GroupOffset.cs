@@ -5,7 +5,9 @@ namespace Quorate.Kafka.Machine.Groups;
 /// <summary>Decides when a committed offset expires. The numbers are stored.</summary>
 public enum OffsetUse : byte
 {
-    /// <summary>The offset was stored before <see cref="FeatureLevel.FifthRelease"/>, so its use is unknown.</summary>
+    /// <summary>
+    /// The offset was stored before <see cref="FeatureLevel.RetainedOffsets"/>, so its use is unknown.
+    /// </summary>
     Unknown = 0,
 
     /// <summary>No transaction has used the offset. It expires as in Kafka.</summary>

@@ -81,14 +81,14 @@ internal static class OffsetBook
         bool keepsUse = known is { Use: OffsetUse.Transactional }
             || (generation < 0 && known is { Use: OffsetUse.Unknown, Offset: >= 0, KeptFor: 0 });
         OffsetUse use = keepsUse && keptFor == 0 ? known!.Use
-            : state.Level >= FeatureLevel.FifthRelease ? OffsetUse.Plain : OffsetUse.Unknown;
+            : state.Level >= FeatureLevel.RetainedOffsets ? OffsetUse.Plain : OffsetUse.Unknown;
         GroupOffset offset = new(topic, told.Offset, told.Epoch, told.Metadata, state.Clock, keptFor, Pending: 0);
         if (known is { Writer: OffsetWriter.Transaction }
             || (writer == OffsetWriter.Consumer && known?.Offset == told.Offset))
         {
             offset = offset with { Writer = known!.Writer, Member = known.Member };
         }
-        else if (state.Level >= FeatureLevel.FifthRelease)
+        else if (state.Level >= FeatureLevel.OffsetWriters)
         {
             offset = offset with { Writer = writer, Member = group.Find(member)?.Number ?? -1L };
         }
@@ -111,7 +111,7 @@ internal static class OffsetBook
     /// <summary>Clears the attempts in the partitions of a member that leaves, since it has not crashed.</summary>
     public static void ClearAttempts(StreamState state, Group group, GroupMember member)
     {
-        if (state.Level < FeatureLevel.FifthRelease) { return; }
+        if (state.Level < FeatureLevel.RecordAttempts) { return; }
         foreach (GroupPartition held in member.Progress.Held)
         {
             if (Find(state, group.Name, held.Topic, held.Index) is { Attempts: > 0 } known)
@@ -124,7 +124,7 @@ internal static class OffsetBook
     /// <summary>Keeps an offset from expiring, because a transaction relies on it to apply each record once.</summary>
     public static void Retain(StreamState state, string name, string topic, int partition)
     {
-        if (state.Level >= FeatureLevel.FifthRelease
+        if (state.Level >= FeatureLevel.RetainedOffsets
             && TopicOf(state, topic, partition) is { } id && state.Groups.Find(state.Store, name) is { } group
             && Find(state.Store, group, topic, partition, id) is { Offset: >= 0, KeptFor: 0 } known
             && known.Use != OffsetUse.Transactional)
@@ -207,7 +207,7 @@ internal static class OffsetBook
     private static bool IsRetained(StreamState state, string name, int partition, GroupOffset offset)
     {
         if (offset.Use != OffsetUse.Unknown) { return offset.Use == OffsetUse.Transactional; }
-        if (state.Level < FeatureLevel.FifthRelease || offset.KeptFor > 0 || offset.Offset <= 0) { return false; }
+        if (state.Level < FeatureLevel.RetainedOffsets || offset.KeptFor > 0 || offset.Offset <= 0) { return false; }
         return state.Topics.Find(state.Store, Encoding.ASCII.GetBytes(name)) is not { } topic
             || partition >= topic.Partitions.Length || !state.Holds(topic.Partitions[partition])
             || state.Partitions.Of(state.Store, topic.Partitions[partition]).Extent.Start < offset.Offset;

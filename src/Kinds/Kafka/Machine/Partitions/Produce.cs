@@ -31,7 +31,7 @@ public static class Produce
     /// <param name="batch">One that <see cref="BatchHeader.Check"/> has found good.</param>
     /// <param name="summary">Of its records. Must be null below <see cref="FeatureLevel.KafkaValidation"/>.</param>
     /// <param name="topicId">In a sharded keyspace, the id of the topic by which the shard was chosen.</param>
-    /// <param name="deletesAtQuota">Must be false below <see cref="FeatureLevel.FifthRelease"/>.</param>
+    /// <param name="deletesAtQuota">Must be false below <see cref="FeatureLevel.QuotaTombstones"/>.</param>
     public static void Add(
         ByteWriter to,
         ReadOnlySpan<byte> topic,

@@ -92,7 +92,7 @@ internal sealed class ProducerState
     public static StreamError JudgeAfterLoss(
         StreamState state, Partition partition, ProducerState? known, in BatchHeader batch, StreamError judged)
     {
-        if (state.Level < (state.HistoryLostAt is null ? FeatureLevel.SixthRelease : FeatureLevel.FifthRelease)
+        if (state.Level < (state.HistoryLostAt is null ? FeatureLevel.EarlyBatches : FeatureLevel.SequenceGaps)
             || judged is not (StreamError.None or StreamError.OutOfOrderSequenceNumber)
             || (batch.Attributes & BatchAttributes.Transactional) != 0)
         {
@@ -105,7 +105,7 @@ internal sealed class ProducerState
             && batch.Producer <= Math.Max(state.Head.LastForgottenProducer, state.Epoch.FirstId);
 
         // The earlier batches went to a deleted topic, or they were refused because this one did not exist yet.
-        bool isNewHere = state.Level >= FeatureLevel.SixthRelease && known is null && !partition.HasForgotten
+        bool isNewHere = state.Level >= FeatureLevel.EarlyBatches && known is null && !partition.HasForgotten
             && batch.Producer <= state.Head.LastForgottenProducer;
         if (known?.Gap is null && !followsLoss && !isNewHere) { return judged; }
         bool skips = hasBatches && batch.Epoch == known!.Epoch
@@ -207,7 +207,7 @@ internal sealed class ProducerState
 
         state.Head.LastForgottenProducer = Math.Max(state.Head.LastForgottenProducer, id);
         state.IsHeadChanged = true;
-        if (state.Level >= FeatureLevel.SixthRelease && !partition.HasForgotten)
+        if (state.Level >= FeatureLevel.EarlyBatches && !partition.HasForgotten)
         {
             partition.HasForgotten = true;
             state.Partitions.Change(partition);

@@ -61,7 +61,7 @@ public sealed record RegistryReply(RegistryError Error, string Message)
     /// <summary>Makes the table's entry for a command. Below its feature level the command is unknown.</summary>
     internal static StreamWork WorkOf(RegistryWork work) => (ref command, state, to) =>
     {
-        if (state.Level < FeatureLevel.FifthRelease || state.IsPartitionShard)
+        if (state.Level < FeatureLevel.SchemaRegistry || state.IsPartitionShard)
         {
             to.U16((ushort)StreamError.UnsupportedVersion);
             return;

@@ -44,7 +44,7 @@ public static class DeleteRecords
         Partition? partition = number is null || isElsewhere ? null : state.Partitions.Of(state.Store, number.Value);
         PartitionExtent visible =
             partition is null ? default : Reservation.Visible(state.Store, partition.Number, partition.Extent);
-        long limit = state.Level >= FeatureLevel.FifthRelease ? visible.Next : visible.Next + visible.Held;
+        long limit = state.Level >= FeatureLevel.HeldRecords ? visible.Next : visible.Next + visible.Held;
         StreamError error = isElsewhere ? StreamError.NotLeaderOrFollower
             : partition is null ? StreamError.UnknownTopicOrPartition
             : !topic!.Rules.Deletes ? StreamError.PolicyViolation // As in Kafka: who only compacts promises each key's last record.

@@ -17,7 +17,7 @@ internal static class HeldRecords
     private const int MaxCountedSegments = 1000;
 
     /// <summary>Returns the first offset that retention must keep; the end offset if there is none.</summary>
-    public static long FirstIn(StreamState state, Partition partition) => state.Level < FeatureLevel.FifthRelease
+    public static long FirstIn(StreamState state, Partition partition) => state.Level < FeatureLevel.HeldRecords
         ? partition.Extent.Next
         : Reservation.Visible(state.Store, partition.Number, partition.Extent).Stable;
 
@@ -29,7 +29,7 @@ internal static class HeldRecords
     public static void Release(StreamState state, Partition partition, long first)
     {
         first = Math.Max(first, partition.Extent.Start);
-        if (state.Level < FeatureLevel.FifthRelease || first >= partition.Extent.Next) { return; }
+        if (state.Level < FeatureLevel.HeldRecords || first >= partition.Extent.Next) { return; }
         partition.Segment = partition.Segment with { Ended = state.Clock };
         state.Partitions.Change(partition);
         if (Segment.Find(state.Store, partition.Number, first, out long last) is not { } closed) { return; }

@@ -47,7 +47,7 @@ public readonly record struct TopicHash(KeyHashes Seen, bool IsSampled)
     }
 
     /// <summary>
-    /// Writes the command that adds this to what is known of a topic. It needs <see cref="FeatureLevel.FifthRelease"/>.
+    /// Writes the command that adds this to what is known of a topic. It needs <see cref="FeatureLevel.KeyHashes"/>.
     /// Format: name | topic id varuint | the row | needs hash bool. Reply: error u16 | the row.
     /// </summary>
     /// <param name="to">Gets the command.</param>
@@ -66,7 +66,7 @@ public readonly record struct TopicHash(KeyHashes Seen, bool IsSampled)
     {
         Topic? topic = state.Topics.Find(state.Store, Encoding.UTF8.GetBytes(command.Text()));
         (ulong id, TopicHash added, bool needsHash) = (command.VarUInt(), Read(ref command), command.Bool());
-        StreamError error = state.Level < FeatureLevel.FifthRelease ? StreamError.UnsupportedVersion
+        StreamError error = state.Level < FeatureLevel.KeyHashes ? StreamError.UnsupportedVersion
             : !command.AtEnd || state.IsPartitionShard ? StreamError.InvalidRequest
             : topic?.Id != id ? StreamError.UnknownTopicOrPartition
             : StreamError.None;

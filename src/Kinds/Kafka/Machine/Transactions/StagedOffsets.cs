@@ -35,7 +35,7 @@ internal static class StagedOffsets
     /// <summary>Lets a plain commit win over the offsets that were staged before it, as in Kafka.</summary>
     public static void Supersede(StreamState state, string group, HashSet<(string, int)> partitions)
     {
-        if (state.Level < FeatureLevel.FifthRelease) { return; }
+        if (state.Level < FeatureLevel.SupersededOffsets) { return; }
         foreach (long producer in ProducersOf(state.Store, group))
         {
             List<ToldOffset> all = Read(state.Store, group, producer);

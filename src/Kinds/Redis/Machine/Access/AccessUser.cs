@@ -127,7 +127,7 @@ public sealed class AccessUser
         if (IsUnlimited) { return null; }
 
         // The rules of a grant deny these, because earlier releases do not filter them.
-        if (spec.Name is "keys" or "scan" or "randomkey" && level >= FeatureLevel.FifthRelease && HasHiddenKeys
+        if (spec.Name is "keys" or "scan" or "randomkey" && level >= FeatureLevel.HiddenKeys && HasHiddenKeys
             && _selectors[0].AllowsReadingAny)
         {
             return null;

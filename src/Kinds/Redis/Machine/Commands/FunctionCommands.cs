@@ -53,7 +53,7 @@ internal static class FunctionCommands
         bool writes = Array.Exists(named, static one => (one.Function.Flags & ScriptFlags.NoWrites) == 0);
         if (!call.IsLegacy && named.Length > 0) { name = named[^1].Function.Name; }
         if (isReadOnly && writes) { call.Refuse(ScriptCommands.WritesInReadOnly); }
-        else if (loaded is { Values: not null } && call.Data.Level >= FeatureLevel.SixthRelease)
+        else if (loaded is { Values: not null } && call.Data.Level >= FeatureLevel.FunctionState)
         {
             host.RunFunction(call, loaded, name, isReadOnly, keys);
         }

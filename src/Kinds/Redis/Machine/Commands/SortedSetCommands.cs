@@ -77,7 +77,7 @@ internal static class SortedSetCommands
             result = isThere || call.IsLegacy ? score : scores[i]; // The reply keeps the sign of -0.
 
             // Older entries look the member up again, since that row counts toward the limit of a script.
-            if (call.Data.Level < FeatureLevel.SixthRelease) { set.TryGet(member, out _); }
+            if (call.Data.Level < FeatureLevel.FewerRowReads) { set.TryGet(member, out _); }
             if (set.Put(member, score, isThere, old)) { added++; }
             else if (old != score) { changed++; }
         }

@@ -20,7 +20,7 @@ internal struct StreamTrimOptions
         options = default;
         bool isAdd = call.Spec.Name == "xadd";
         long limit = -1;
-        bool namesOptions = call.Data.Level >= FeatureLevel.SixthRelease;
+        bool namesOptions = call.Data.Level >= FeatureLevel.TrimOptions;
         bool keepsReferences = false;
         int i = 2;
         for (; i < call.Count; i++)

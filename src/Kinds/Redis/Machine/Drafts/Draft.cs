@@ -180,7 +180,7 @@ public sealed class Draft : IChangeListener
     void IChangeListener.Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded)
     {
         Take(channel.Length + message.Length + DraftShard.KeyOverhead);
-        bool isOfSlot = isSharded && _options.Level < FeatureLevel.FifthRelease;
+        bool isOfSlot = isSharded && _options.Level < FeatureLevel.OrderedPubSub;
         DraftShard shard = ShardOf(isOfSlot ? KeySlot.Of(channel) : 0);
         Publishes |= !isOfSlot;
         shard.Part.Effects.Add(new(EffectKind.Publish)

@@ -5,7 +5,7 @@ namespace Quorate.Redis.Machine;
 
 /// <summary>
 /// One shard's share of a <see cref="RedisPart"/> that has run as a <see cref="Draft"/>. It carries the results, so
-/// that the coordinator stores them with the client's id. It needs <see cref="FeatureLevel.SixthRelease"/>.
+/// that the coordinator stores them with the client's id. It needs <see cref="FeatureLevel.DraftedParts"/>.
 /// </summary>
 /// <remarks>
 /// <code>

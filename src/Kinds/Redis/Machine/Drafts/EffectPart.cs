@@ -184,7 +184,7 @@ internal sealed class EffectPart(int lastSlot)
     {
         locks.MayBeRenewed = (Needs & PartNeeds.Reservation) != 0;
         locks.IsReservation = locks.MayBeRenewed
-            && ((Needs & PartNeeds.Exclusive) == 0 || level < FeatureLevel.FifthRelease);
+            && ((Needs & PartNeeds.Exclusive) == 0 || level < FeatureLevel.ExclusiveReservations);
         if (UsesShard || Keys.Count + Watched.Count > maxKeyLocks)
         {
             bool writes = (Needs & PartNeeds.WritesShard) != 0 || Keys.Exists(static key => key.IsWritten);
@@ -192,7 +192,7 @@ internal sealed class EffectPart(int lastSlot)
             return;
         }
 
-        locks.MayBePacked = !locks.MayBeRenewed && level >= FeatureLevel.SixthRelease;
+        locks.MayBePacked = !locks.MayBeRenewed && level >= FeatureLevel.PackedLocks;
         foreach (PartKey key in Keys) { locks.Add(KeyLocks.Of(key.Name.Span), key.IsWritten); }
         foreach (PartStep.Watched watched in Watched) { locks.Add(KeyLocks.Of(watched.Key.Span), isExclusive: false); }
     }

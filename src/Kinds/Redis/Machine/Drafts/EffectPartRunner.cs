@@ -112,7 +112,7 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
             part.Effects.Exists(static one => one is { Kind: EffectKind.Event, Number: >= Effect.PublishedEvent });
 
         // A flush that deletes all rows would also delete the staged ones that a later effect gives to a key.
-        bool mayClearShard = data.Level >= FeatureLevel.FifthRelease
+        bool mayClearShard = data.Level >= FeatureLevel.ShardFlushes
             && !part.Effects.Exists(static one => one.Kind == EffectKind.Adopt);
         foreach (Effect effect in part.Effects)
         {

@@ -68,7 +68,7 @@ public sealed class StagedCopies(StagingOptions options)
     internal bool TryCopy(Draft draft, Dataset data, Entry from, Entry to)
     {
         ulong rows = from.Head.Rows;
-        if (data.Level < FeatureLevel.FifthRelease || rows == 0 || StateHead.IsDrafted(rows) || !IsLarge(data, from))
+        if (data.Level < FeatureLevel.StagedCopies || rows == 0 || StateHead.IsDrafted(rows) || !IsLarge(data, from))
         {
             return false;
         }

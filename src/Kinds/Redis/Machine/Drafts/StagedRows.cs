@@ -4,7 +4,7 @@ namespace Quorate.Redis.Machine;
 
 /// <summary>
 /// A collection that a door fills in pieces, before a transaction gives it to a key. Until then it has a lease, at
-/// whose end the shard deletes it. It needs <see cref="FeatureLevel.FifthRelease"/>.
+/// whose end the shard deletes it. It needs <see cref="FeatureLevel.StagedCopies"/>.
 /// </summary>
 /// <remarks>
 /// <code>

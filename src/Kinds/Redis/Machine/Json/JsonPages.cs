@@ -17,7 +17,7 @@ internal static class JsonPages
     /// <remarks>A transaction's part follows an earlier level, and keeps the pages that it finds.</remarks>
     public static bool AreDue(Dataset data, Entry entry, int length) => entry.Head.Rows != 0
         ? length > MaxPageBytes
-        : length > MaxInlineBytes && data.Level >= FeatureLevel.SixthRelease;
+        : length > MaxInlineBytes && data.Level >= FeatureLevel.JsonPages;
 
     /// <summary>Copies the text of a document.</summary>
     /// <param name="data">The dataset of the key.</param>

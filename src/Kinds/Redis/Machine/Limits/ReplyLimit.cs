@@ -7,7 +7,7 @@ namespace Quorate.Redis.Machine;
 /// <summary>
 /// The bytes of replies for which the door of a <see cref="CommandBatch"/> has memory. The machine undoes the command
 /// or transaction that exceeds them, stops as at a lock, and reports the size. It needs
-/// <see cref="FeatureLevel.FifthRelease"/>.
+/// <see cref="FeatureLevel.ReplyLimits"/>.
 /// </summary>
 /// <remarks>
 /// Both sizes are powers of two, and are sent as exponents: the limit in a byte behind the batch's database, and the

@@ -17,7 +17,7 @@ internal sealed class WorkBudget(Dataset? data)
     private long _work;
 
     /// <summary>True if JSON commands find a member without the others, and count copied bytes as cheap.</summary>
-    public bool SkipsText { get; } = data?.Level >= FeatureLevel.SixthRelease;
+    public bool SkipsText { get; } = data?.Level >= FeatureLevel.JsonPages;
 
     /// <summary>Counts bytes that are copied or skipped, and not parsed.</summary>
     public void Skip(long bytes) => Spend(SkipsText ? bytes / SkippedBytesPerUnit : bytes);

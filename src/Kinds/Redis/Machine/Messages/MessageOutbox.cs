@@ -117,7 +117,7 @@ internal sealed class MessageOutbox(IChangeListener? door) : IChangeListener
     /// <inheritdoc/>
     public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded)
     {
-        if (_isFirstShard || (_head.Version == 0 && Level < FeatureLevel.FifthRelease))
+        if (_isFirstShard || (_head.Version == 0 && Level < FeatureLevel.OrderedPubSub))
         {
             if (door is { IsListening: true }) { door.Published(channel, message, isSharded); }
         }

@@ -54,7 +54,7 @@ internal static class FunctionBook
     {
         data.Writer.Put(Row(LibraryKind, library), code);
         byte[] value = Encoding.Latin1.GetBytes(
-            data.Level >= FeatureLevel.SixthRelease ? $"{library} {ScriptBook.HashOf(code)}" : library);
+            data.Level >= FeatureLevel.FunctionState ? $"{library} {ScriptBook.HashOf(code)}" : library);
         foreach (LibraryFunction function in functions)
         {
             data.Writer.Put(Row(FunctionKind, function.Name.ToLowerInvariant()), value);

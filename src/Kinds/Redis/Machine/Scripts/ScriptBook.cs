@@ -104,7 +104,7 @@ internal static class ScriptBook
 
     private static void MakeRoom(Dataset data, string hash)
     {
-        bool hasGroups = data.Level >= FeatureLevel.SixthRelease;
+        bool hasGroups = data.Level >= FeatureLevel.ScriptGroups;
         byte[] first = Row(UseKind, hasGroups ? hash[..GroupDigits] : "");
         byte[] end = [.. first.AsSpan(..^1), (byte)(first[^1] + 1)];
         int count = 0;

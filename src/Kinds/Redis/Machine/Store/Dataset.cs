@@ -527,7 +527,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
     /// <summary>Returns the length of a body without reading it from a value file.</summary>
     public int ReadBodyLength(Entry entry)
     {
-        if (Level < FeatureLevel.SixthRelease) { return ReadBody(entry).Length; } // Older entries count its bytes.
+        if (Level < FeatureLevel.FewerRowReads) { return ReadBody(entry).Length; } // Older entries count its bytes.
         KeyOf(entry);
         bool isThere = store.TryGetHead(_row.Written, out ValueHead record);
         Invariant.Holds(isThere, $"a key of {entry.Key.Length} bytes was there a moment ago");

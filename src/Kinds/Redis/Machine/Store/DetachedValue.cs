@@ -20,7 +20,7 @@ internal static class DetachedValue
     /// <remarks>A transaction's part follows an earlier level, and keeps the row that it finds.</remarks>
     public static bool IsDue(Dataset data, Entry entry, int length, int maxInlineBytes) =>
         length > MaxRewrittenBytes && entry.Head is { Type: KeyType.String, Rows: 0 }
-        && (entry.Stored.IsDetached || (length > maxInlineBytes && data.Level >= FeatureLevel.SixthRelease));
+        && (entry.Stored.IsDetached || (length > maxInlineBytes && data.Level >= FeatureLevel.DetachedValues));
 
     /// <summary>Writes the row, and names it in the key's head, which the caller saves.</summary>
     /// <param name="data">The dataset of the key.</param>

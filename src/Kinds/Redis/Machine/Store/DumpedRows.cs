@@ -28,12 +28,15 @@ internal static class DumpedRows
 
     /// <summary>Returns the feature level that a well-formed row needs.</summary>
     public static int LevelOf(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) =>
-        (row is [0x02, _, _, (byte)'k', ..]
-            && KeyHead.Read(value, out _) is { IsDetached: true } or { Type: KeyType.Json, Rows: not 0 })
-        || FunctionBook.NamesHash(row, value)
-        || ScoreTree.IsRoot(BodyOfLargeSortedSet(row, value)) ? FeatureLevel.SixthRelease :
-        OutboxFormat.IsRow(row) || IsOfStagedCopy(row, value) ? FeatureLevel.FifthRelease :
-        row.SequenceEqual(StoreRows.Head) && StateHead.Read(value).Conversion is not null ? FeatureLevel.FifthRelease :
+        row is [0x02, _, _, (byte)'k', ..] && KeyHead.Read(value, out _).IsDetached ? FeatureLevel.DetachedValues :
+        row is [0x02, _, _, (byte)'k', ..]
+            && KeyHead.Read(value, out _) is { Type: KeyType.Json, Rows: not 0 } ? FeatureLevel.JsonPages :
+        FunctionBook.NamesHash(row, value) ? FeatureLevel.FunctionState :
+        ScoreTree.IsRoot(BodyOfLargeSortedSet(row, value)) ? FeatureLevel.ScoreTrees :
+        OutboxFormat.IsRow(row) ? FeatureLevel.OrderedPubSub :
+        IsOfStagedCopy(row, value) ? FeatureLevel.StagedCopies :
+        row.SequenceEqual(StoreRows.Head) && StateHead.Read(value).Conversion is not null
+            ? FeatureLevel.KeyspaceGrowth :
         row.SequenceEqual(ChangeJournal.EpochsRow) ? FeatureLevel.HistoryEpochs :
         row.SequenceEqual(StoreRows.Head) && StateHead.Read(value).Origin is not null ? FeatureLevel.AgreedTime :
         (row is [0x02, _, _, (byte)'k', ..] && KeyHead.Read(value, out _).Type is KeyType.Json or KeyType.Bloom)

@@ -35,7 +35,7 @@ internal abstract class ScoreBlocks(Dataset data, Entry entry)
     public static ScoreBlocks Create(Dataset data, Entry entry)
     {
         ScoreBlocks blocks =
-            data.Level >= FeatureLevel.SixthRelease ? new ScoreTree(data, entry) : new ScoreGroups(data, entry);
+            data.Level >= FeatureLevel.ScoreTrees ? new ScoreTree(data, entry) : new ScoreGroups(data, entry);
         blocks.PutBlock(ScorePlace.End, count: 0, places: default);
         return blocks;
     }

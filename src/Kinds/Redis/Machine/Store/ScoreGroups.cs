@@ -5,7 +5,7 @@ using Quorate.Core;
 namespace Quorate.Redis.Machine;
 
 /// <summary>
-/// The index of sets that became large below <see cref="FeatureLevel.SixthRelease"/>. One end of a block in 64 also
+/// The index of sets that became large below <see cref="FeatureLevel.ScoreTrees"/>. One end of a block in 64 also
 /// ends a group of blocks, which has a row with the number of its members. One in 64 of those ends a group of groups.
 /// A rank therefore takes some hundred rows.
 /// </summary>

@@ -3,7 +3,7 @@ using Quorate.Core;
 namespace Quorate.Redis.Machine;
 
 /// <summary>
-/// Indexes the blocks of a sorted set with a counted B+ tree, from <see cref="FeatureLevel.SixthRelease"/> on. A search
+/// Indexes the blocks of a sorted set with a counted B+ tree, from <see cref="FeatureLevel.ScoreTrees"/> on. A search
 /// by place or by rank reads one row for each level, and knows the whole key of each, so caches can answer it.
 /// </summary>
 /// <remarks>

@@ -56,7 +56,7 @@ public static class ServingNodes
     /// <summary>Does the command. False if it cannot be read.</summary>
     internal static bool TryApply(ReadOnlySpan<byte> payload, int level, IStoreWriter store)
     {
-        if (payload.StartsWith(MapCommand) && level >= FeatureLevel.SixthRelease)
+        if (payload.StartsWith(MapCommand) && level >= FeatureLevel.SlotMaps)
         {
             ReadOnlySpan<byte> value = payload[MapCommand.Length..];
             bool follows = value.Length > sizeof(ulong) && new ByteReader(value).U64() == FindMap(store, out _) + 1;

@@ -59,7 +59,7 @@ internal sealed class StreamLog
     /// <summary>The id of the last entry that is there; 0-0 if there is none.</summary>
     /// <remarks>Older entries always use a cursor, because its rows count toward the limit of a script.</remarks>
     public StreamId LastEntry =>
-        Count == 0 ? default : _data.Level >= FeatureLevel.SixthRelease && Has(Last) ? Last : IdAt(Count - 1);
+        Count == 0 ? default : _data.Level >= FeatureLevel.FewerRowReads && Has(Last) ? Last : IdAt(Count - 1);
 
     /// <summary>The greatest id that XDEL removed.</summary>
     public StreamId LastDeleted { get; set; }

@@ -79,7 +79,7 @@ public abstract record PartStep(int Database)
     {
         /// <summary>
         /// True if the reply must be a string whose SHA-256 is <see cref="Reply"/>. It needs
-        /// <see cref="FeatureLevel.SixthRelease"/>.
+        /// <see cref="FeatureLevel.HashConditions"/>.
         /// </summary>
         public bool IsHash { get; init; }
 

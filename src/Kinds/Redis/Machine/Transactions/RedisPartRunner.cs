@@ -136,13 +136,13 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
             {
                 IsSettling = isSettling,
                 Receivers = receivers,
-                MarksMessages = !isSettling && command.Level >= FeatureLevel.FifthRelease
+                MarksMessages = !isSettling && command.Level >= FeatureLevel.OrderedPubSub
                     && (machine.Outbox.HasMessages || machine.Outbox.HasEvents(store)),
             },
         };
         if (isSettling) { data.Memory.OverrideLimit(2 * CommandMemory.MaxLimit); }
         else { (runner.MostReplyBytes, runner.ScriptSteps) = (MaxReplyBytes, ScriptHost.MostSteps / 2); }
-        if (!isSettling && command.Level >= FeatureLevel.FifthRelease && runner.User is { OnlyReads: true })
+        if (!isSettling && command.Level >= FeatureLevel.ReaderScripts && runner.User is { OnlyReads: true })
         {
             runner.ScriptSteps = MaxReaderSteps;
         }

@@ -119,7 +119,7 @@ public sealed record RedisMessageWorkload() : RedisWorkload("log")
     private protected override void Ask(Session session)
     {
         (var commands, int first) = (new List<string[]>(), _messages.Count);
-        bool hasOldNode = session.Cluster.Nodes.Any(static node => node.Core?.Level < FeatureLevel.FifthRelease);
+        bool hasOldNode = session.Cluster.Nodes.Any(static node => node.Core?.Level < FeatureLevel.OrderedPubSub);
         _isUpgrading |= hasOldNode;
         if (!_isUpgrading && session.Random.Chance(1, 5))
         {

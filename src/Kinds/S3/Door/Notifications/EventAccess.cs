@@ -24,7 +24,7 @@ internal sealed class EventAccess(IStoreReader view, ShardId index, PolicyCache 
     /// <summary>Returns the <see cref="RelayTarget.User"/> to store in a caller's rules.</summary>
     public static string AuthorOf(KeyCaller caller, int level) =>
         ClusterUser.IsQualified(caller.User) ? caller.Name
-        : caller.User.Length > 0 && level >= FeatureLevel.FifthRelease ? OwnUser + caller.User
+        : caller.User.Length > 0 && level >= FeatureLevel.EventAuthors ? OwnUser + caller.User
         : "";
 
     /// <summary>Returns the name of a stored target's author, for people.</summary>
@@ -53,7 +53,7 @@ internal sealed class EventAccess(IStoreReader view, ShardId index, PolicyCache 
     public bool MayRead(string author, string bucket, string key)
     {
         // Until the upgrade is finished, the keyspace's own users cannot put their name on a rule.
-        if (!_state.IsEnabled || (author.Length == 0 && level < FeatureLevel.FifthRelease)) { return true; }
+        if (!_state.IsEnabled || (author.Length == 0 && level < FeatureLevel.EventAuthors)) { return true; }
         if (CallerOf(author, bucket) is not { } caller) { return false; }
         BucketRules rules = BucketQueries.Find(view, bucket) is { } found ? policies.Find(view, index, found) : default;
         return Allows(S3Action.ListBucket, bucket) || Allows(S3Action.GetObject, $"{bucket}/{key}");

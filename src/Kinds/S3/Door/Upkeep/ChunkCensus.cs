@@ -19,7 +19,7 @@ internal sealed class ChunkCensus(UpkeepContext context, ReplicaClient replicas)
     private static readonly TimeSpan ShardTime = TimeSpan.FromSeconds(3);
 
     // At a lower level, a member can ask only its own index, which may be older than the one that continues.
-    private bool CanFindBestIndex => context.Node.Level >= FeatureLevel.FifthRelease;
+    private bool CanFindBestIndex => context.Node.Level >= FeatureLevel.VolumeRecovery;
 
     /// <summary>True if the answers of some members have enough distinct fragments of one of the chunks.</summary>
     public static bool Has(int?[]?[] files, int chunk, int fragments) =>

@@ -26,7 +26,7 @@ internal sealed class DroppedFiles(LocalVolume volume)
         if (!HasWork) { return; }
         INodeClient node = _context.Node;
         List<(ChunkId Id, bool IsListed)> judged =
-            node.IsStandby() && node.Level >= FeatureLevel.FifthRelease
+            node.IsStandby() && node.Level >= FeatureLevel.StandbyChunks
                 ? await JudgeByOwnIndexAsync(stop).ConfigureAwait(false)
             : UpkeepContext.WasRecovered(node) ? await JudgeByCurrentIndexAsync(stop).ConfigureAwait(false)
             : [.. _kept.Keys.Select(static id => (id, false))];

@@ -74,7 +74,7 @@ internal sealed class ProgressQuery(LocalReplicas? own, bool isFresh)
 internal sealed class IndexProgressQuery(LocalReplicas? own, bool isFresh)
     : S3Query<IndexProgress>(ShardQuestion.IndexProgress, isFresh, needsView: own is not null)
 {
-    public override int MinLevel => FeatureLevel.FifthRelease;
+    public override int MinLevel => FeatureLevel.VolumeRecovery;
 
     public override ValueTask<QueryResult<IndexProgress>> RunAsync(QuerySource source) => new(
         own is null || KeyspaceOfIndex(source) is null
@@ -96,7 +96,7 @@ internal sealed class ShortfallQuery(LocalReplicas? own, bool isIndex, bool isFr
 {
     private readonly bool _isIndex = isIndex;
 
-    public override int MinLevel => _isIndex ? FeatureLevel.FifthRelease : FeatureLevel.StandbyMembers;
+    public override int MinLevel => _isIndex ? FeatureLevel.VolumeRecovery : FeatureLevel.StandbyMembers;
 
     public static ImmutableArray<NodeId> ReadSurvivors(ref ByteReader from) =>
         ListCodec.Read(ref from, HolderSet.MaxHolders, static (ref one) => new NodeId(one.U64()));

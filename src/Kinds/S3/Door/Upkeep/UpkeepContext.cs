@@ -53,7 +53,7 @@ internal sealed class UpkeepContext(
 
     /// <summary>True if a recovery may have left indexes and ledgers at different moments.</summary>
     public static bool WasRecovered(INodeClient node) =>
-        !node.GivenUpMembers.IsEmpty && node.Level >= FeatureLevel.FifthRelease;
+        !node.GivenUpMembers.IsEmpty && node.Level >= FeatureLevel.VolumeRecovery;
 
     /// <summary>True if a <see cref="LedgerRecovery"/> is due for an index, as far as this member knows.</summary>
     public bool NeedsReconciling(ShardId index) => WasRecovered(node)

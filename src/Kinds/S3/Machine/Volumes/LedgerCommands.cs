@@ -117,7 +117,7 @@ public static class LedgerCommands
 
     /// <summary>
     /// Gives rows back to chunks that the index lists after a recovery, even if they were dropped or have no holders.
-    /// It needs <see cref="FeatureLevel.FifthRelease"/>.
+    /// It needs <see cref="FeatureLevel.VolumeRecovery"/>.
     /// </summary>
     public static ReadOnlyMemory<byte> Reinstate(IReadOnlyCollection<LedgerRow> rows)
     {

@@ -62,7 +62,7 @@ public sealed class VolumeMachine : KindMachine, IVolumeMachine
             LedgerOperation.Drop => Drop(ref reader, store),
             LedgerOperation.Adopt => Adopt(ref reader, store, voters),
             LedgerOperation.RaiseEpoch => RaiseEpoch(ref reader, store, command.Clock),
-            LedgerOperation.Reinstate when command.Level >= FeatureLevel.FifthRelease =>
+            LedgerOperation.Reinstate when command.Level >= FeatureLevel.VolumeRecovery =>
                 Reinstate(ref reader, store, voters),
             _ => LedgerStatus.Malformed,
         };

@@ -38,7 +38,7 @@ internal sealed class DefinitionsImport
             Add(new($"vhost '{name}'", QueueQueries.DefaultHost, batch => batch.AddVirtualHost(name)));
         }
 
-        if (call.Node.Level >= FeatureLevel.FifthRelease) { PlanPolicies(); }
+        if (call.Node.Level >= FeatureLevel.QueuePolicies) { PlanPolicies(); }
         ILookup<string, Resource> exchanges = _file.Exchanges.ToLookup(static one => one.VirtualHost);
         ILookup<string, Resource> queues = _file.Queues.ToLookup(static one => one.VirtualHost);
         ILookup<string, Link> links = _file.Bindings.ToLookup(static one => one.VirtualHost);
@@ -132,7 +132,7 @@ internal sealed class DefinitionsImport
         foreach (QueueDefinition old in existing.Values)
         {
             if (old.Owner != 0) { _file.Findings.Error($"queue '{old.Name}' in vhost '{host}'", "it is exclusive"); }
-            int level = old.Traits.HasFlag(Traits.Typed) ? FeatureLevel.Newest : FeatureLevel.FifthRelease - 1;
+            int level = old.Traits.HasFlag(Traits.Typed) ? FeatureLevel.Newest : FeatureLevel.TypedQueues - 1;
             _rehearsal.Try(host, batch => batch.DeclareQueue(old.Name, old.Traits, old.Arguments, old.Policy), level);
         }
 

@@ -40,9 +40,9 @@ internal static class SnsActions
     /// <summary>Returns an action.</summary>
     /// <exception cref="AwsException">There is none of this name, or not at this feature level.</exception>
     public static SqsAction Find(string name, int level) =>
-        (level < FeatureLevel.FifthRelease ? null : ByName.GetValueOrDefault(name)) ?? throw new AwsException(
+        (level < FeatureLevel.SnsTopics ? null : ByName.GetValueOrDefault(name)) ?? throw new AwsException(
             "UnknownOperationException",
-            level < FeatureLevel.FifthRelease ? "SNS works once all members are upgraded."
+            level < FeatureLevel.SnsTopics ? "SNS works once all members are upgraded."
             : name is "AddPermission" or "RemovePermission" ? "Topic policies grant no access here. Use roles instead."
             : $"The action {SqsErrors.Quote(name)} is not supported. SNS delivers only to SQS queues here.");
 }

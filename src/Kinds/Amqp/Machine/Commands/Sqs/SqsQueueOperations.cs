@@ -86,7 +86,8 @@ public static class SqsQueueOperations
     }
 
     // All regions and accounts name the same queues.
-    private static FieldTable Compared(QueueState state, FieldTable attributes) => !state.IsFifthRelease ? attributes
+    private static FieldTable Compared(QueueState state, FieldTable attributes) =>
+        !state.Has(FeatureLevel.SqsDetails) ? attributes
         : attributes.Without(SqsAttributes.RedrivePolicy + SqsAttributes.Arns)
             .Without(SqsAttributes.RedriveAllowPolicy + SqsAttributes.Arns);
 

@@ -48,19 +48,21 @@ internal static class Guards
         state.IsShort ? new OpResult(Outcome.NoSpace) : CheckMemory(state, weight);
 
     /// <summary>Checks the room for a redrive, which takes dead letters to the workers that delete them.</summary>
-    public static OpResult? CheckMove(QueueState state) => state.IsFifthRelease ? null : CheckSpace(state, 0);
+    public static OpResult? CheckMove(QueueState state) =>
+        state.Has(FeatureLevel.QueueDraining) ? null : CheckSpace(state, 0);
 
     /// <summary>Checks the room for an exchange, or for a queue with these traits or its binding.</summary>
     /// <remarks>A worker declares them before it consumes, so only the limit of the topology applies.</remarks>
     public static OpResult? CheckDeclare(QueueState state, long weight, Traits queue = Traits.None) =>
-        !state.IsFifthRelease ? CheckSpace(state, weight) : CheckMemory(
+        !state.Has(FeatureLevel.QueueDraining) ? CheckSpace(state, weight) : CheckMemory(
             state, weight,
             queue.HasFlag(Traits.Exclusive) ? QueueLimits.TemporaryReserve
             : queue.HasFlag(Traits.AutoDelete) ? QueueLimits.TemporaryReserve / 2
             : 0);
 
     public static OpResult? CheckMemory(QueueState state, long weight, long reserve = 0) => weight <= 0
-        || state.Topology.Weight + weight <= QueueLimits.TopologyBytes + (state.IsFifthRelease ? reserve : 0)
+        || state.Topology.Weight + weight
+            <= QueueLimits.TopologyBytes + (state.Has(FeatureLevel.QueueDraining) ? reserve : 0)
         ? null
         : new OpResult(
             ReplyCode.PreconditionFailed,

@@ -11,7 +11,7 @@ namespace Quorate.Amqp.Machine;
 internal static class PresumedAuthors
 {
     /// <summary>True if a command may take a right from a user.</summary>
-    public static bool MayRevoke(in CommittedCommand command) => command.Level >= FeatureLevel.FifthRelease
+    public static bool MayRevoke(in CommittedCommand command) => command.Level >= FeatureLevel.IndirectRights
         && KvCommand.KindOf(command.Payload) is KvCommand.Kind.UsersCopy or KvCommand.Kind.UserRevokeRole
             or KvCommand.Kind.RoleDelete or KvCommand.Kind.RoleGrant or KvCommand.Kind.RoleRevoke;
 

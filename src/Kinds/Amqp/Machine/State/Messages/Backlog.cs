@@ -25,7 +25,8 @@ internal sealed class Backlog(QueueState state)
 
     // A shorter retention period applies at once, although the message has no timer for it yet.
     public bool IsExpired(in Entry entry) => entry.Expiry != 0 && Retained(entry).Expiry is var expiry
-        && (HasPassed(expiry) || (state.IsFifthRelease && expiry < entry.Expiry && expiry <= state.Clock));
+        && (HasPassed(expiry)
+            || (state.Has(FeatureLevel.SqsDetails) && expiry < entry.Expiry && expiry <= state.Clock));
 
     /// <summary>Makes a message ready, at its place in the order.</summary>
     public void Insert(LiveQueue queue, in Entry entry)
@@ -261,7 +262,7 @@ internal sealed class Backlog(QueueState state)
     private void Offer(LiveQueue queue, Entry entry)
     {
         if (entry.Expiry == Entry.AtOnce && Dispatcher.NextConsumer(queue) is null) { state.Dispatcher.Widen(queue); }
-        if (state.IsFifthRelease) { entry = entry with { ReadyAfter = state.Now - entry.Time }; }
+        if (state.Has(FeatureLevel.QueueStatistics)) { entry = entry with { ReadyAfter = state.Now - entry.Time }; }
         if (queue.Counts.Ready == 0 && entry.Group is null && !state.Holdings.IsReturning(queue.Id)
             && Dispatcher.NextConsumer(queue) is { } consumer)
         {

@@ -1,4 +1,5 @@
 using System.Text;
+using Quorate.Core;
 
 namespace Quorate.Amqp.Machine;
 
@@ -102,7 +103,7 @@ internal sealed class DeadLetters(QueueState state)
     {
         if (ExchangeOf(queue, reason) is not null || IsKept(queue, reason))
         {
-            if (state.IsFifthRelease) { DeadLetterLine.Add(state, queue, entry, reason); }
+            if (state.Has(FeatureLevel.DeadLetterLines)) { DeadLetterLine.Add(state, queue, entry, reason); }
             else { state.Backlog.Hold(entry with { Fate = reason }, delay: 0); }
             return;
         }
@@ -120,7 +121,9 @@ internal sealed class DeadLetters(QueueState state)
     {
         Message message = Bodies.Copy(state, entry);
         FieldTable death = message.Properties.Headers["x-death"]?.Items() is [{ Table: { } last }, ..] ? last : default;
-        if (state.IsFifthRelease && !message.HasDied) { death = default; } // Its publisher has written the header.
+
+        // Its publisher has written the header.
+        if (state.Has(FeatureLevel.IndirectRights) && !message.HasDied) { death = default; }
         target ??= queue.Host.Queues.GetValueOrDefault(death["queue"]?.Text ?? "");
         if (target is null || target == queue || !state.Rights.MayWrite(queue.Host.Name, target.Definition.Name))
         {
@@ -161,7 +164,8 @@ internal sealed class DeadLetters(QueueState state)
         ExchangeNameOf(queue, reason) is { } name ? queue.Host.Exchanges.GetValueOrDefault(name) : null;
 
     private bool IsKept(LiveQueue queue, DeathReason reason) =>
-        state.IsFifthRelease && queue.Settings.KeepsDeadLetters && ExchangeNameOf(queue, reason) is not null;
+        state.Has(FeatureLevel.DeadLetterLines) && queue.Settings.KeepsDeadLetters
+        && ExchangeNameOf(queue, reason) is not null;
 
     private Message Describe(Message message, LiveQueue queue, DeathReason reason)
     {

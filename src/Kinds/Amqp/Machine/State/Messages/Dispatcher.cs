@@ -1,3 +1,5 @@
+using Quorate.Core;
+
 namespace Quorate.Amqp.Machine;
 
 /// <summary>Gives ready messages to consumers, and keeps them until they are acknowledged or returned.</summary>
@@ -66,7 +68,7 @@ internal sealed class Dispatcher(QueueState state)
 
     public void Widen(ChannelState channel)
     {
-        if (!state.IsFifthRelease || channel.TakesBursts) { return; }
+        if (!state.Has(FeatureLevel.ChannelBursts) || channel.TakesBursts) { return; }
         state.Change(channel).TakesBursts = true;
         Wake(channel);
     }
@@ -100,7 +102,7 @@ internal sealed class Dispatcher(QueueState state)
     public Entry? ExtractFirst(LiveQueue queue, out bool isCutShort, bool mustBeNew = false)
     {
         isCutShort = false;
-        while (queue.Counts.Ready > 0 && (!IsExhausted || state.IsFifthRelease))
+        while (queue.Counts.Ready > 0 && (!IsExhausted || state.Has(FeatureLevel.QueueBudgets)))
         {
             if (Next(queue) is not { } entry || (mustBeNew && entry.Deliveries > 0)) { break; }
             if (!state.Backlog.IsExpired(entry))
@@ -128,7 +130,7 @@ internal sealed class Dispatcher(QueueState state)
             Channel = channel,
             Delivery = state.NextId(),
             Deliveries = entry.Deliveries + 1,
-            DeliveredAt = state.IsFifthRelease ? state.Now : 0,
+            DeliveredAt = state.Has(FeatureLevel.QueueStatistics) ? state.Now : 0,
             Deadline = hasDefault ? DefaultTimeouts.Start(state, owner) : deadline,
             HasDefaultTimeout = hasDefault,
         };
@@ -162,7 +164,7 @@ internal sealed class Dispatcher(QueueState state)
         }
 
         // A sweep returns the messages of a closed channel, in their order.
-        if (taken.Channel == 0 || !state.IsFifthRelease) { Return(taken, wasSent: true); }
+        if (taken.Channel == 0 || !state.Has(FeatureLevel.QueueCatchUp)) { Return(taken, wasSent: true); }
     }
 
     /// <summary>Tells the door to close a channel, which returns its messages.</summary>
@@ -310,7 +312,7 @@ internal sealed class Dispatcher(QueueState state)
 
         LiveQueue? queue = state.Topology.Queue(taken.Queue);
         if (queue is not null) { state.Change(queue.Counts).Taken--; }
-        if (state.Holdings.Remove(taken) && state.IsFifthRelease && queue is not null) { Mark(queue); }
+        if (state.Holdings.Remove(taken) && state.Has(FeatureLevel.QueueCatchUp) && queue is not null) { Mark(queue); }
         return queue;
     }
 

@@ -159,7 +159,7 @@ public readonly record struct Entry
     internal DeathReason Fate { get; init; }
 
     /// <summary>True if its row has fields that earlier releases cannot read.</summary>
-    internal bool NeedsFifthRelease => ReadyAfter != 0 || DeliveredAt != 0 || HasDefaultTimeout;
+    internal bool HasLaterFields => ReadyAfter != 0 || DeliveredAt != 0 || HasDefaultTimeout;
 
     internal static long OrderOf(int priority, long position) => ((255L - priority) << PositionBits) | position;
 
@@ -206,7 +206,7 @@ public readonly record struct Entry
             Position, Message, Size, Queue, Time, Expiry, Deliveries, Delivery, FirstReceived, Owner, Channel, Consumer,
             Deadline, Retention);
         if (Group is not null) { to.Text(Group); }
-        if (NeedsFifthRelease) { to.Numbers(ReadyAfter, DeliveredAt); }
+        if (HasLaterFields) { to.Numbers(ReadyAfter, DeliveredAt); }
         if (HasDefaultTimeout) { to.Bool(true); }
     }
 }

@@ -21,7 +21,7 @@ internal sealed record ExchangeDelays(long First, long Count)
 
     public static void Add(QueueState state, in Entry entry)
     {
-        if (!state.IsFifthRelease || state.Topology.Find(entry.Queue) is not Exchange) { return; }
+        if (!state.Has(FeatureLevel.ExchangeDelays) || state.Topology.Find(entry.Queue) is not Exchange) { return; }
         (Rows.Find(state.Store, KeyOf(entry.Queue), Read) ?? new(entry.Position, 0)).Change(state, entry, +1);
     }
 

@@ -23,7 +23,8 @@ internal sealed class Holdings
     public bool HasReturns => _returningByQueue.Count > 0;
 
     /// <summary>True if a sweep still has to return messages to the queue, which must deliver none meanwhile.</summary>
-    public bool IsReturning(long queue) => HasReturns && _state.IsFifthRelease && _returningByQueue.ContainsKey(queue);
+    public bool IsReturning(long queue) =>
+        HasReturns && _state.Has(FeatureLevel.QueueCatchUp) && _returningByQueue.ContainsKey(queue);
 
     /// <summary>True if a new return shares a queue with an unfinished one, and must not overtake that.</summary>
     public bool MustWait(Sweep sweep) => HasReturns && CoveredBy(sweep).Any(holding => IsReturning(holding.Queue));

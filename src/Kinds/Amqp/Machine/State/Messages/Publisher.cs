@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Quorate.Core;
 
 namespace Quorate.Amqp.Machine;
 
@@ -48,7 +49,7 @@ internal sealed class Publisher(QueueState state)
         Router.Route(exchange, HideBlindCopies(message));
         string? denied = state.Rights.IsRoot ? null
             : name.Length == 0 ? Router.Keys.Find(IsDenied)
-            : state.IsFifthRelease ? Router.FindSteered(exchange, HideBlindCopies(message), IsDenied)
+            : state.Has(FeatureLevel.IndirectRights) ? Router.FindSteered(exchange, HideBlindCopies(message), IsDenied)
             : null;
         if (denied is not null) { return Refusals.Denied(state, "write", Refusals.Queue(state, denied)); }
         if (Router.IsBlocked && !(mayBePartial && Router.Targets.Count > 0))
@@ -147,7 +148,7 @@ internal sealed class Publisher(QueueState state)
     }
 
     /// <summary>True if unfinished work may take messages out of a queue, so that it only seems full.</summary>
-    public bool MayShrink(LiveQueue queue) => state.IsFifthRelease && (state.CatchUp.IsBehind(queue.Id)
+    public bool MayShrink(LiveQueue queue) => state.Has(FeatureLevel.QueueCatchUp) && (state.CatchUp.IsBehind(queue.Id)
         || (queue.Counts.Ready > 0 && Dispatcher.NextConsumer(queue) is not null && !queue.Settings.IsFifo));
 
     /// <summary>Gives one queue a message that the keyspace already has.</summary>
@@ -275,7 +276,10 @@ internal sealed class Publisher(QueueState state)
 
             bool isOverLimit = (mayReject || (keepsLimits && queue.Settings.IsTyped)) && queue.Rejects(size);
             state.Backlog.Add(queue, entry, delay ?? queue.Settings.Delay, isOverLimit);
-            if (mayReject && queue.Overflows && state.IsFifthRelease) { state.Dispatcher.AllowEviction(); }
+            if (mayReject && queue.Overflows && state.Has(FeatureLevel.QueueBudgets))
+            {
+                state.Dispatcher.AllowEviction();
+            }
         }
 
         return isAccepted;

@@ -68,7 +68,11 @@ internal sealed class SweepBook(QueueState state, IStoreReader opened)
 
     private void Await(long queue, long? unfinished)
     {
-        if (unfinished is not { } id || !state.IsFifthRelease || state.Topology.Queue(queue) is null) { return; }
+        if (unfinished is not { } id || !state.Has(FeatureLevel.QueueCatchUp) || state.Topology.Queue(queue) is null)
+        {
+            return;
+        }
+
         state.AddTimer(state.Overdue, TimerKind.Purging, queue, id);
     }
 

@@ -50,7 +50,7 @@ internal sealed class SessionBook
             VirtualHost = _state.Host.Name,
             Caller = _state.Caller,
             Description = description,
-            Opened = _state.IsFifthRelease ? _state.Now : 0,
+            Opened = _state.Has(FeatureLevel.QueueStatistics) ? _state.Now : 0,
         };
         Link(_state.Change(connection));
         return connection;
@@ -93,7 +93,10 @@ internal sealed class SessionBook
     /// <summary>Suspends the leases from before a restore or a recovery, ahead of any other work.</summary>
     public void SuspendRestored()
     {
-        if (_leases.Count > 0 && _state.IsFifthRelease && _state.IsEpochUnused) { SuspendAllBut([]); }
+        if (_leases.Count > 0 && _state.Has(FeatureLevel.SuspendedLeases) && _state.IsEpochUnused)
+        {
+            SuspendAllBut([]);
+        }
     }
 
     public void Resume(Lease lease)
@@ -124,7 +127,8 @@ internal sealed class SessionBook
     /// <param name="mayPublish">True for a client's command or a timer, which can route messages.</param>
     public void FollowUsers(KvAuthState users, bool mayPublish)
     {
-        long rules = (_state.ChecksServerNames ? ServerNamesChecked : 0) + (_state.IsFifthRelease ? HostsChecked : 0);
+        long rules = (_state.ChecksServerNames ? ServerNamesChecked : 0)
+            + (_state.Has(FeatureLevel.HostGrants) ? HostsChecked : 0);
         long access = users.IsEnabled ? users.Revision + 1 + rules : 0;
 
         // A shard that a restore is filling has no connections, and its rows must stay as they are.
@@ -294,7 +298,7 @@ internal sealed class SessionBook
 
     private void End(Lease lease)
     {
-        lease.IsLost = _state.IsFifthRelease;
+        lease.IsLost = _state.Has(FeatureLevel.Interruptions);
         Evict(connection => connection.Lease == lease.Id);
     }
 

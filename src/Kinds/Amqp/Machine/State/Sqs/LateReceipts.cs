@@ -13,7 +13,7 @@ internal static class LateReceipts
     public static void Add(QueueState state, LiveQueue source, in Entry moved)
     {
         long letter = state.Publisher.LastNumber;
-        if (state.IsFifthRelease && source.Settings.IsSqs && moved.Owner == source.Id
+        if (state.Has(FeatureLevel.SqsDetails) && source.Settings.IsSqs && moved.Owner == source.Id
             && source.Host.Queues.GetValueOrDefault(source.Settings.DeadLetterKey ?? "") is { } target
             && state.Backlog.FindWaiting(target.Id, Entry.OrderOf(0, letter)) is not null)
         {

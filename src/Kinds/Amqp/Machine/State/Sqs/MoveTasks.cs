@@ -78,7 +78,9 @@ public static class MoveTasks
         bool isAllowed = Guards.MayRead(state, state.Rights, queue.Definition)
             && (target is not null || task.Target.Length == 0);
         (long moved, MoveStatus status) = (task.Moved, isAllowed ? MoveStatus.Running : MoveStatus.Failed);
-        int floor = state.IsFifthRelease ? Math.Min(0, state.Budget - 1) : 0; // Each step moves at least one.
+
+        // Each step moves at least one.
+        int floor = state.Has(FeatureLevel.QueueBudgets) ? Math.Min(0, state.Budget - 1) : 0;
         while (status == MoveStatus.Running)
         {
             if (moved >= task.Total || state.Fronts.First(queue) is not { } first) { status = MoveStatus.Completed; }

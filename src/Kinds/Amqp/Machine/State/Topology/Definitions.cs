@@ -112,7 +112,7 @@ public sealed record QueueDefinition(
     /// <summary>The user that has set up its <see cref="Route"/>; null without a login.</summary>
     internal string? Author { get; init; }
 
-    internal bool NeedsFifthRelease => Author is not null || Applied is not null;
+    internal bool HasAuthorOrPolicy => Author is not null || Applied is not null;
 
     internal byte[] Key => Rows.Named(RowKind.Queue, VirtualHost, Name);
 
@@ -162,8 +162,8 @@ public sealed record QueueDefinition(
         to.Numbers(Owner, Created);
         to.Table(Arguments);
         to.Table(Policy);
-        if (Declarer is not null || NeedsFifthRelease) { to.Text(Declarer ?? ""); }
-        if (NeedsFifthRelease) { to.Text(Author ?? ""); }
+        if (Declarer is not null || HasAuthorOrPolicy) { to.Text(Declarer ?? ""); }
+        if (HasAuthorOrPolicy) { to.Text(Author ?? ""); }
         if (Applied is null) { return; }
         to.Text(Applied.Name);
         to.Table(Applied.Arguments);

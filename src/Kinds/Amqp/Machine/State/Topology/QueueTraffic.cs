@@ -39,7 +39,10 @@ public sealed class QueueTraffic
 
     internal static void Count(QueueState state, LiveQueue queue, Flow flow)
     {
-        if (state.IsFifthRelease) { (state.Change(queue.Counts).Traffic ??= new()).Add(flow, PeriodOf(state.Now)); }
+        if (state.Has(FeatureLevel.QueueStatistics))
+        {
+            (state.Change(queue.Counts).Traffic ??= new()).Add(flow, PeriodOf(state.Now));
+        }
     }
 
     internal static QueueTraffic Read(ref ByteReader from)

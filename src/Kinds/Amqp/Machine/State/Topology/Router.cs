@@ -1,4 +1,5 @@
 using System.Text;
+using Quorate.Core;
 
 namespace Quorate.Amqp.Machine;
 
@@ -99,7 +100,11 @@ internal sealed class Router(QueueState state)
             else { _matches.AddRange(exchange.Bindings.Values); }
             foreach (Binding binding in _matches)
             {
-                if (headers is not null && !binding.Pattern.Matches(headers, state.IsFifthRelease)) { continue; }
+                if (headers is not null && !binding.Pattern.Matches(headers, state.Has(FeatureLevel.RabbitMqDetails)))
+                {
+                    continue;
+                }
+
                 hasMatch |= TryReach(binding.Destination, binding.Route);
             }
         }
