@@ -61,9 +61,9 @@ public sealed class ByteWriter : IBufferWriter<byte>
     /// Discards the contents, and releases the buffer if it exceeds the given size. One large message then does not
     /// hold its memory forever.
     /// </summary>
-    public void Clear(int mostKept)
+    public void Clear(int maxKept)
     {
-        if (_buffer.Length > mostKept) { _buffer = new byte[256]; }
+        if (_buffer.Length > maxKept) { _buffer = new byte[256]; }
         Length = 0;
     }
 

@@ -37,7 +37,7 @@ public static partial class FeatureLevel
     public const int Placements = 7;
 
     /// <summary>A keyspace can be sharded.</summary>
-    public const int SpreadKeyspaces = 8;
+    public const int ShardedKeyspaces = 8;
 
     /// <summary>A shard can have fewer replicas than there are members, and the cluster moves them.</summary>
     public const int Copies = 9;

@@ -40,7 +40,7 @@ public readonly ref struct CommittedCommand
     /// run in steps (see <see cref="IStateMachine.IsUnfinished"/>). The value may differ between replicas.
     /// <see cref="int.MaxValue"/> means that the command must complete in one step.
     /// </summary>
-    public int MostAtOnce { get; init; } = int.MaxValue;
+    public int MaxKeysPerStep { get; init; } = int.MaxValue;
 
     /// <summary>
     /// True if a caller on this node waits for the reply. Otherwise the replica keeps only a short reply, to answer a

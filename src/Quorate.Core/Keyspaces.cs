@@ -78,7 +78,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     public bool IsRestoring => Restore is { IsDone: false };
 
     /// <summary>True if the keyspace is sharded.</summary>
-    public bool IsSpread => !Groups.IsEmpty;
+    public bool IsSharded => !Groups.IsEmpty;
 
     /// <summary>The splits of its shards, oldest first. Only the last one can be in progress.</summary>
     public ImmutableArray<GroupSplit> Splits { get; init; } = [];
@@ -100,13 +100,13 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
 
     /// <summary>True if it began with one shard, and has been split since.</summary>
     public bool IsConverted =>
-        IsSpread && Groups.Length == Splits.Count(static split => split.Stage != SplitStage.Begun) + 1;
+        IsSharded && Groups.Length == Splits.Count(static split => split.Stage != SplitStage.Begun) + 1;
 
     /// <summary>The split in progress, or null.</summary>
     public GroupSplit? Splitting => Splits is [.., { Stage: not SplitStage.Done } last] ? last : null;
 
     /// <summary>Its shards that own slots, in slot order.</summary>
-    public IEnumerable<ShardId> Shards => IsSpread ? Groups.Select(static group => group.Shard) : [Shard];
+    public IEnumerable<ShardId> Shards => IsSharded ? Groups.Select(static group => group.Shard) : [Shard];
 
     /// <summary><see cref="Shards"/>, plus the child of a pending split, its sites and its volumes.</summary>
     public IEnumerable<ShardId> AllShards =>
@@ -122,10 +122,10 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     public IEnumerable<ShardId> RedundantShards => ShardsWhere(static role => role.IsRedundant);
 
     /// <summary>The role of the shards that store the clients' data.</summary>
-    public ShardRole DataRole => HasSites ? ShardRole.Site : IsSpread ? ShardRole.Slots : ShardRole.Whole;
+    public ShardRole DataRole => HasSites ? ShardRole.Site : IsSharded ? ShardRole.Slots : ShardRole.Whole;
 
     private ShardRole FirstRole => HasSites ? ShardRole.Metadata
-        : IsSpread ? ShardRole.Slots with { Replicas = ReplicaRule.AllMembers } : ShardRole.Whole;
+        : IsSharded ? ShardRole.Slots with { Replicas = ReplicaRule.AllMembers } : ShardRole.Whole;
 
     private IEnumerable<ShardId> KeyShards =>
         HasSites ? Shards.Concat(Sites.Select(static site => site.Shard))
@@ -192,7 +192,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// <summary>Returns the slots that a shard owned when it was created, at the start of its log.</summary>
     public SlotRange FirstSlotsOf(ShardId shard)
     {
-        if (shard == Shard && (!IsSpread || IsConverted)) { return default; }
+        if (shard == Shard && (!IsSharded || IsConverted)) { return default; }
         SlotRange slots = SplitInto(shard)?.Child.Slots ?? SlotsOf(shard);
         return Splits.FirstOrDefault(split => split.Parent == shard) is { } first ? slots with { Last = first.Child.Slots.Last } : slots;
     }
@@ -201,7 +201,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     public Keyspace AfterSplit()
     {
         if (Splits is not [.. var before, { Stage: SplitStage.Begun } begun]) { return this; }
-        ImmutableArray<KeyspaceGroup> groups = IsSpread ? Groups : [new(Shard, SlotRange.Part(0, 1))];
+        ImmutableArray<KeyspaceGroup> groups = IsSharded ? Groups : [new(Shard, SlotRange.Part(0, 1))];
         KeyspaceGroup parent = groups.First(group => group.Shard == begun.Parent);
         KeyspaceGroup kept = parent with { Slots = parent.Slots with { Last = begun.Child.Slots.First - 1 } };
         int place = groups.IndexOf(parent);
@@ -216,7 +216,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     public SlotRange SlotsOf(ShardId shard) => Groups.FirstOrDefault(group => group.Shard == shard).Slots;
 
     /// <summary>Returns the shard that owns a slot.</summary>
-    public ShardId ShardOf(int slot) => IsSpread ? GroupOf(slot).Shard : Shard;
+    public ShardId ShardOf(int slot) => IsSharded ? GroupOf(slot).Shard : Shard;
 
     /// <summary>Returns the shard that owns a slot, with its slot range. The keyspace must be sharded.</summary>
     public KeyspaceGroup GroupOf(int slot)

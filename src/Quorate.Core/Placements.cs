@@ -94,7 +94,7 @@ public enum StandbyRole : byte
 public sealed record MemberTraits(NodeId Node, string Zone, long Weight)
 {
     /// <summary>The maximum length of a zone's name, in bytes.</summary>
-    public const int MostZoneBytes = 128;
+    public const int MaxZoneBytes = 128;
 
     /// <summary>The labels with which it was last started.</summary>
     public MemberLabels Labels { get; init; }
@@ -206,7 +206,7 @@ public sealed class PlacementTable
             Traits = Traits,
             IsChosen = IsChosen,
             Encryption = Encryption,
-            SpreadsStandby = SpreadsStandby,
+            DistributesStandby = DistributesStandby,
         };
 
     /// <summary>True for a standby member.</summary>
@@ -225,7 +225,7 @@ public sealed class PlacementTable
             Traits = Traits,
             IsChosen = IsChosen || shard.Copies > 0,
             Encryption = Encryption,
-            SpreadsStandby = SpreadsStandby,
+            DistributesStandby = DistributesStandby,
         };
     }
 
@@ -236,7 +236,7 @@ public sealed class PlacementTable
         Traits = Traits,
         IsChosen = IsChosen,
         Encryption = Encryption,
-        SpreadsStandby = SpreadsStandby,
+        DistributesStandby = DistributesStandby,
     };
 
     /// <summary>Returns the table with <see cref="Next"/> replaced.</summary>
@@ -246,7 +246,7 @@ public sealed class PlacementTable
         Traits = Traits,
         IsChosen = IsChosen,
         Encryption = Encryption,
-        SpreadsStandby = SpreadsStandby,
+        DistributesStandby = DistributesStandby,
     };
 
     /// <summary>Returns a copy with <see cref="Traits"/> replaced.</summary>
@@ -256,7 +256,7 @@ public sealed class PlacementTable
         Traits = traits,
         IsChosen = IsChosen,
         Encryption = Encryption,
-        SpreadsStandby = SpreadsStandby,
+        DistributesStandby = DistributesStandby,
     };
 
     /// <summary>Which members encrypt at rest, and whether all must.</summary>
@@ -265,16 +265,16 @@ public sealed class PlacementTable
     /// <summary>Returns the table with <see cref="Encryption"/> replaced.</summary>
     public PlacementTable WithEncryption(ClusterEncryption encryption) => ReferenceEquals(encryption, Encryption)
         ? this
-        : With(encryption, SpreadsStandby);
+        : With(encryption, DistributesStandby);
 
     /// <summary>
     /// True if shards are distributed among the standby members. False while each of them holds every shard. See
     /// <see cref="StandbyLayout"/>.
     /// </summary>
-    public bool SpreadsStandby { get; private init; }
+    public bool DistributesStandby { get; private init; }
 
-    /// <summary>Returns a copy with <see cref="SpreadsStandby"/> set.</summary>
-    public PlacementTable WithSpreadStandby() => With(Encryption, spreadsStandby: true);
+    /// <summary>Returns a copy with <see cref="DistributesStandby"/> set.</summary>
+    public PlacementTable WithDistributedStandby() => With(Encryption, distributesStandby: true);
 
     /// <summary>
     /// True if any shard has or had a replication factor, so that the planner must choose its members.
@@ -351,13 +351,13 @@ public sealed class PlacementTable
         return _changes.Since(earlier._changes);
     }
 
-    private PlacementTable With(ClusterEncryption encryption, bool spreadsStandby) => new(_byShard, _changes)
+    private PlacementTable With(ClusterEncryption encryption, bool distributesStandby) => new(_byShard, _changes)
     {
         Next = Next,
         Traits = Traits,
         IsChosen = IsChosen,
         Encryption = encryption,
-        SpreadsStandby = spreadsStandby,
+        DistributesStandby = distributesStandby,
     };
 
     private ShardPlacements ServingOf(ShardPlacements shard)
@@ -480,8 +480,8 @@ public abstract record PlacementChange
     /// <param name="Node">The learner.</param>
     public sealed record StandBy(NodeId Node) : PlacementChange;
 
-    /// <summary>Permanently sets <see cref="PlacementTable.SpreadsStandby"/>.</summary>
-    public sealed record SpreadStandby : PlacementChange;
+    /// <summary>Permanently sets <see cref="PlacementTable.DistributesStandby"/>.</summary>
+    public sealed record DistributeStandby : PlacementChange;
 
     /// <summary>
     /// Moves a replica among the standby members. The move must not leave the shard with fewer replicas than its

@@ -12,10 +12,10 @@ public sealed class StandbyLayout(PlacementTable table, KeyspaceList keyspaces)
     public IReadOnlyList<NodeId> Members { get; } = [.. table.StandbyMembers];
 
     /// <summary>
-    /// The standby members that should hold a shard. If <see cref="PlacementTable.SpreadsStandby"/> is set, the most
+    /// The standby members that should hold a shard. If <see cref="PlacementTable.DistributesStandby"/> is set, the most
     /// recently assigned member is last.
     /// </summary>
-    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => !table.SpreadsStandby || shard == ShardId.Cluster
+    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => !table.DistributesStandby || shard == ShardId.Cluster
         ? Members
         : [.. (table.Find(shard)?.Wanted ?? []).Where(one => one.Part != ReplicaPart.None && table.IsStandby(one.Node))
             .Select(static one => one.Node)];
@@ -28,7 +28,7 @@ public sealed class StandbyLayout(PlacementTable table, KeyspaceList keyspaces)
         // The first shard of a keyspace with volumes indexes their files. Every standby member needs that index to
         // decide which files it may delete.
         bool isIndex = keyspace is { Volumes.IsEmpty: false } && keyspace.Shard == shard;
-        int copies = table.SpreadsStandby && !isIndex ? table.Find(shard)?.Copies ?? 0 : 0;
+        int copies = table.DistributesStandby && !isIndex ? table.Find(shard)?.Copies ?? 0 : 0;
 
         // Several sites (full copies of a keyspace) may share a standby member, so the number of sites adds no
         // redundancy here. Each site therefore gets as many replicas as all sites have together.

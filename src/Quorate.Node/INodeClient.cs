@@ -150,7 +150,7 @@ public interface INodeClient
     bool IsCatchingUp => false;
 
     /// <summary>The reason why a started server is not ready yet; null once it is ready.</summary>
-    string? StartObjection => null;
+    string? NotReadyReason => null;
 
     /// <summary>
     /// Why a restarted member does not serve while the standby region may have taken over, and what the operator should
@@ -230,7 +230,7 @@ public interface INodeClient
     /// <summary>
     /// True if the shard is assigned to this node, as far as it knows. Its replica may not exist yet.
     /// </summary>
-    bool IsToHold(ShardId shard) => false;
+    bool IsAssigned(ShardId shard) => false;
 
     /// <summary>The shard's replication factor, as far as this node knows; 0 means all members.</summary>
     int CopiesOf(ShardId shard) => 0;

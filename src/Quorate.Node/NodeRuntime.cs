@@ -87,7 +87,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
                     Unlock(surroundings.Files?.Invoke(disk.Root) ?? disk),
                     WithDiskCallbacks(options.Node) with
                     {
-                        Together = RunInParallel,
+                        RunInParallel = RunInParallel,
                         Wal = FitSegmentsToDisk(options.Node.Wal, disk),
                     },
                     index => _loops.All[index], PeerHandshake.NewNonce(), new Prng(PeerHandshake.NewNonce()), out _wal);
@@ -387,7 +387,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => _core.HoldersOf(shard);
 
     /// <inheritdoc/>
-    public bool IsToHold(ShardId shard) => _core.Map.Wants(Node, shard);
+    public bool IsAssigned(ShardId shard) => _core.Map.Wants(Node, shard);
 
     /// <inheritdoc/>
     public int CopiesOf(ShardId shard) => _core.Map.Placements?.Find(shard)?.Copies ?? 0;
@@ -481,7 +481,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     }
 
     /// <inheritdoc/>
-    public string? StartObjection
+    public string? NotReadyReason
     {
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
@@ -568,7 +568,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public bool IsRemovedFrom(ShardId shard) => _core.IsRemovedFrom(shard);
 
     /// <summary>True while files of replicas that have left this node are yet to be deleted. Any thread.</summary>
-    public bool GivesBack => _core.GivesBack;
+    public bool IsDeletingReplicas => _core.IsDeletingReplicas;
 
     /// <summary>
     /// Hash of a shard's state; see <see cref="NodeCore.HashOf"/>. All event loops pause while it is computed.
@@ -658,7 +658,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         {
             try
             {
-                NearRead read = _core.ReadNear(shard, level, this);
+                LocalRead read = _core.ReadLocal(shard, level, this);
                 if (read.IsAging) { Renew(shard); }
                 return new ReadResult(read.View is null ? RequestOutcome.NoShard : RequestOutcome.Done, read.View) { Served = read.Served };
             }

@@ -76,7 +76,7 @@ public static class ShardLocation
     /// it.
     /// </summary>
     public static bool BelongsElsewhere(this INodeClient node, ShardId shard) =>
-        node.SeemsElsewhere(shard) && !node.IsToHold(shard);
+        node.SeemsElsewhere(shard) && !node.IsAssigned(shard);
 
     /// <summary>
     /// Checks <see cref="BelongsElsewhere"/> against a placement map at the given consistency level. A member that is

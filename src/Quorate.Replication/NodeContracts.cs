@@ -213,7 +213,7 @@ public sealed record NodeConfig
     /// Runs independent actions, returns when all are done, and rethrows a failure. A host with threads may run them in
     /// parallel. Default: sequentially.
     /// </summary>
-    public Action<IReadOnlyList<Action>> Together { get; init; } = static works =>
+    public Action<IReadOnlyList<Action>> RunInParallel { get; init; } = static works =>
     {
         foreach (Action work in works) { work(); }
     };
@@ -296,7 +296,7 @@ public readonly record struct CommandIdentity(
 
 /// <summary>
 /// A pending command. The node calls <see cref="Complete"/> exactly once, on its loop, unless another member takes the
-/// command over (<see cref="TryGoOn"/>).
+/// command over (<see cref="TryHandOff"/>).
 /// </summary>
 public abstract class ProposeRequest
 {
@@ -333,7 +333,7 @@ public abstract class ProposeRequest
     /// <param name="identity">The identity that the command must keep.</param>
     /// <param name="wasSent">True if the command may already be in the log.</param>
     /// <returns>False if no other member takes over. <see cref="Complete"/> is then called.</returns>
-    public virtual bool TryGoOn(in CommandIdentity identity, bool wasSent) => false;
+    public virtual bool TryHandOff(in CommandIdentity identity, bool wasSent) => false;
 
     /// <summary>
     /// False if the caller has no memory for a large reply. The outcome is then Unknown. Must be fast.

@@ -26,8 +26,9 @@ public enum ReadKind : byte
 /// </summary>
 public readonly record struct ReadLevel
 {
-    private ReadLevel(ReadKind kind, long most = 0, SessionToken? seen = null, Func<IReadView, ulong>? position = null) =>
-        (Kind, Most, Seen, Position) = (kind, most, seen, position);
+    private ReadLevel(
+        ReadKind kind, long maxStaleness = 0, SessionToken? seen = null, Func<IReadView, ulong>? position = null) =>
+        (Kind, MaxStaleness, Seen, Position) = (kind, maxStaleness, seen, position);
 
     /// <summary>Sees every write that was acknowledged before the read began.</summary>
     public static ReadLevel Linearizable => default;
@@ -39,7 +40,7 @@ public readonly record struct ReadLevel
     public ReadKind Kind { get; }
 
     /// <summary>For a bounded read: the maximum staleness, in milliseconds or in entries.</summary>
-    public long Most { get; }
+    public long MaxStaleness { get; }
 
     /// <summary>For a session read: what the session has seen.</summary>
     public SessionToken? Seen { get; }

@@ -85,8 +85,8 @@ public sealed partial class SimCluster : ISimState
         foreach (Keyspace keyspace in Created.All)
         {
             if (SimKinds.Of(keyspace.Machine).Parts is not ISimEvents events) { continue; }
-            if (!keyspace.IsSpread || Options.Transactions) { SetUp(keyspace.Shard, events.SetUp); }
-            if (!keyspace.IsSpread || !Options.Transactions) { continue; }
+            if (!keyspace.IsSharded || Options.Transactions) { SetUp(keyspace.Shard, events.SetUp); }
+            if (!keyspace.IsSharded || !Options.Transactions) { continue; }
             ReadOnlyMemory<byte> copy = ((ISimState)this).Read(keyspace.Name, slot: 0, events.SetUpOthers);
             foreach (ShardId shard in keyspace.Shards.Skip(1)) { SetUp(shard, copy); }
         }
@@ -201,7 +201,7 @@ public sealed partial class SimCluster : ISimState
 
         if (Options.PlacesCopies && (leader.Placements() is not { Plan: { Steps.IsEmpty: true, Leaders.IsEmpty: true } } || !HasVoters(leader.StatusOf(Keeper)!))) { return false; }
         if (Options.PlacesCopies && !LeaderInvariant.IsPlanFinal(this, leader.Placements()!)) { return false; }
-        if (map.Placements is { SpreadsStandby: true } && !IsSpread(leader.Placements()!)) { return false; }
+        if (map.Placements is { DistributesStandby: true } && !IsDistributed(leader.Placements()!)) { return false; }
         ShardId[] placed = [.. map.Keyspaces.Shards, .. map.Places(ShardId.First) ? [ShardId.First] : Array.Empty<ShardId>()];
         Dictionary<ShardId, NodeId[]> wanted = placed.ToDictionary(static shard => shard, shard => (NodeId[])[.. map.WantedOf(shard).Select(static placement => placement.Node).Order()]);
         foreach (SimNode node in Nodes.Where(node => map.Members.Any(member => member.Node == node.Id) && !node.IsLost))
@@ -222,7 +222,7 @@ public sealed partial class SimCluster : ISimState
         return true;
     }
 
-    private static bool IsSpread(PlacementReport report) => report.StandbySteps.IsEmpty && report.Table.All.All(
+    private static bool IsDistributed(PlacementReport report) => report.StandbySteps.IsEmpty && report.Table.All.All(
         one => report.Standby.HoldersOf(one.Shard).Count == report.Standby.FactorOf(one.Shard));
 
     // A few of the full members vote in the cluster's own group, and all if there are no more.

@@ -130,9 +130,9 @@ public sealed partial class SimNode
     }
 
     /// <summary>What the node can tell a reader at once. Within a piece of code of this node.</summary>
-    internal NearRead ReadNear(ShardId shard, in ReadLevel level)
+    internal LocalRead ReadLocal(ShardId shard, in ReadLevel level)
     {
-        NearRead near = _core!.ReadNear(shard, level, new SimReaderThread(this, shard));
+        LocalRead near = _core!.ReadLocal(shard, level, new SimReaderThread(this, shard));
         if (near.IsAging) { Later(0, () => Do(core => core.Renew(shard))); }
         return near;
     }

@@ -56,7 +56,7 @@ public sealed record SimOptions
     public bool HasStandby { get; init; }
 
     /// <summary>True if the standby members spread the shards. Default: each holds all, as in release 4.</summary>
-    public bool SpreadsStandby { get; init; }
+    public bool DistributesStandby { get; init; }
 
     /// <summary>So many of them, the last ones, have an etcd service that behaves as if they held none of the data: others serve what their clients ask. Default: 0.</summary>
     public int Askers { get; init; }
@@ -144,8 +144,8 @@ public sealed record SimOptions
     /// <summary>Whether the cluster places copies by itself, in zones of nodes that are told apart by weight. Default: false.</summary>
     public bool PlacesCopies { get; init; }
 
-    /// <summary>See <see cref="PlacementLimits.SpreadsLeaders"/>. Default: false, as in the recorded seeds.</summary>
-    public bool SpreadsLeaders { get; init; }
+    /// <summary>See <see cref="PlacementLimits.BalancesLeaders"/>. Default: false, as in the recorded seeds.</summary>
+    public bool BalancesLeaders { get; init; }
 
     /// <summary>See <see cref="NodeConfig.StartWaitTicks"/>. Default: 0.</summary>
     public long StartWaitTicks { get; init; }
@@ -294,14 +294,14 @@ public sealed record SimOptions
                 Zone = ZoneOf(node),
                 Labels = LabelsOf(node),
                 StandsBy = HasStandby && node.Value > (ulong)Nodes,
-                SpreadsStandby = SpreadsStandby,
+                DistributesStandby = DistributesStandby,
                 Weight = AreAlike ? 50 : 50 + (10 * (long)(node.Value % 4)),
                 ReplaceAfter = 2_500,
                 VoteAfter = 1_500,
                 PlanTicks = 20,
                 LoadTicks = Math.Max(LoadTicks, 2 * Joining), // Each tells all others.
                 RestTicks = 200,
-                Limits = new() { SpreadsLeaders = SpreadsLeaders },
+                Limits = new() { BalancesLeaders = BalancesLeaders },
             },
             Raft = Raft,
             Wal = Wal,

@@ -39,7 +39,7 @@ public sealed record MachineKind(int Id, string Name, int Level, Func<ShardId, M
     public ISlotLayout? Slots { get; init; }
 
     /// <summary>The <see cref="FeatureLevel"/> from which a keyspace of this kind may have several shards.</summary>
-    public int ShardedLevel { get; init; } = FeatureLevel.SpreadKeyspaces;
+    public int ShardedLevel { get; init; } = FeatureLevel.ShardedKeyspaces;
 
     /// <summary>What changes for clients when a keyspace becomes sharded. Default: null, nothing.</summary>
     public string? ShardingNote { get; init; }

@@ -69,7 +69,7 @@ public sealed class RevocationTests : IDisposable
         await socket.ConnectAsync(IPAddress.Loopback, port);
         var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
         SslClientAuthenticationOptions options =
-            ClientTls.Options(In("ca.crt"), In("alice.crt"), In("alice.key"), takesAnyServer: false);
+            ClientTls.Options(In("ca.crt"), In("alice.crt"), In("alice.key"), skipsVerification: false);
         options.TargetHost = "127.0.0.1";
         await stream.AuthenticateAsClientAsync(options);
         return stream;

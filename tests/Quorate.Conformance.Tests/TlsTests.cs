@@ -228,7 +228,7 @@ public sealed class TlsTests(TlsCluster cluster) : IClassFixture<TlsCluster>
         using var socket = new TcpClient();
         await socket.ConnectAsync("127.0.0.1", server.ClientPort);
         await using var stream = new SslStream(socket.GetStream());
-        SslClientAuthenticationOptions options = ClientTls.Options(cluster.Cert("ca"), cluster.Cert("alice"), cluster.Key("alice"), takesAnyServer: false);
+        SslClientAuthenticationOptions options = ClientTls.Options(cluster.Cert("ca"), cluster.Cert("alice"), cluster.Key("alice"), skipsVerification: false);
         options.TargetHost = "127.0.0.1";
         await stream.AuthenticateAsClientAsync(options);
         return stream.RemoteCertificate!.GetCertHashString();

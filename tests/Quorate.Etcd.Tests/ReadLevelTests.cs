@@ -28,7 +28,7 @@ public sealed class ReadLevelTests
     public void Levels_are_read(string text, ReadKind kind, long most)
     {
         Assert.True(ReadLevelText.TryParse(text, out ReadLevel level));
-        Assert.Equal((kind, most), (level.Kind, level.Most));
+        Assert.Equal((kind, most), (level.Kind, level.MaxStaleness));
     }
 
     [Theory]

@@ -48,7 +48,7 @@ public sealed partial class ShardRoleTests
             .Select(static file => Path.GetFileName(file)).Order(StringComparer.Ordinal));
 
     [Theory]
-    [InlineData("if (keyspace.IsSpread || keyspace.HasSites) { }", true)]
+    [InlineData("if (keyspace.IsSharded || keyspace.HasSites) { }", true)]
     [InlineData("if (list.SiteOf(shard) is not null) { }", true)]
     [InlineData("if (!keyspace.Volumes.IsEmpty) { }", true)]
     [InlineData("if (keyspace is { Sites.Length: > 1 }) { }", true)]
@@ -62,7 +62,7 @@ public sealed partial class ShardRoleTests
     private static partial Regex Exempt();
 
     [GeneratedRegex(
-        @"\b(IsSpread|HasSites|HasRegions|SiteOf|VolumeOf|IsSite|IsVolume)\b"
+        @"\b(IsSharded|HasSites|HasRegions|SiteOf|VolumeOf|IsSite|IsVolume)\b"
         + @"|\b(Sites|Volumes|Groups)(\.(IsEmpty|Length|Count|Any)| is)\b")]
     private static partial Regex Question();
 

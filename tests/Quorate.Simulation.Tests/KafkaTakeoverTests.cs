@@ -95,7 +95,7 @@ public sealed class KafkaTakeoverTests
             var options = new SimOptions
             {
                 Spares = standbys,
-                SpreadsStandby = standbys > 1,
+                DistributesStandby = standbys > 1,
                 HasStandby = true,
                 ClusterGroup = true,
                 PlacesCopies = true,

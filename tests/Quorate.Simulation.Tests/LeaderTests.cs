@@ -17,7 +17,7 @@ public sealed class LeaderTests
         AreAlike = true,
         ClusterGroup = true,
         PlacesCopies = true,
-        SpreadsLeaders = true,
+        BalancesLeaders = true,
     };
 
     [Fact]

@@ -137,7 +137,7 @@ public sealed partial class RecoveryTests
         ShardId[] shards = [.. "abcde".Select(name => Create(cluster, $"{name}", 1, 2, 3))];
         AwaitConsistency(cluster);
         Assert.All(shards, shard => Assert.Equal(6, Holders(shard)));
-        cluster.Nodes[3].Do(static core => core.ChangeMap(HostCommand.SpreadStandby, static _ => { }));
+        cluster.Nodes[3].Do(static core => core.ChangeMap(HostCommand.DistributeStandby, static _ => { }));
         cluster.RunUntil(
             c =>
             {
@@ -154,7 +154,14 @@ public sealed partial class RecoveryTests
     public void A_takeover_ends_although_a_survivor_has_never_heard_of_the_holder_that_it_waits_for()
     {
         using SimCluster cluster = Start(
-            new() { Spares = 2, HasStandby = true, SpreadsStandby = true, ClusterGroup = true, PlacesCopies = true });
+            new()
+            {
+                Spares = 2,
+                HasStandby = true,
+                DistributesStandby = true,
+                ClusterGroup = true,
+                PlacesCopies = true,
+            });
         cluster.Changed += cluster.Recovery!.Heard;
         (SimNode stale, SimNode late) = (cluster.Nodes[3], cluster.Nodes[4]);
         Join(stale);
@@ -217,7 +224,7 @@ public sealed partial class RecoveryTests
         public SpreadRegion(int participants)
         {
             var options = new SimOptions { HasStandby = true, ClusterGroup = true, PlacesCopies = true };
-            Cluster = Start(options with { Spares = 6, SpreadsStandby = true });
+            Cluster = Start(options with { Spares = 6, DistributesStandby = true });
             Cluster.Changed += Cluster.Recovery!.Heard;
             Cluster.AddStandby(Within);
             Participant = Create(Cluster, "participant", participants == 1 ? [2] : [1, 2, 3]);

@@ -36,7 +36,7 @@ public sealed partial class SplitTests
         {
             cluster.RunUntil(c => KeyspaceOf(c) is { } now && !seen.Contains(StepOf(now)), Within);
             seen.Add(StepOf(KeyspaceOf(cluster)!));
-            if (KeyspaceOf(cluster) is { WantedShards: 0, IsSpread: true }) { break; }
+            if (KeyspaceOf(cluster) is { WantedShards: 0, IsSharded: true }) { break; }
             foreach (SimNode node in cluster.Nodes) { node.Kill(); }
             foreach (SimNode node in cluster.Nodes) { node.Start(); }
         }
@@ -72,7 +72,7 @@ public sealed partial class SplitTests
         Ask(cluster, static _ => Parent, static _ => Parent, limit, static _ => true);
         Grow(cluster, shards: 2);
         cluster.RunUntil(static c => KeyspaceOf(c) is { WantedShards: 0 }, Within);
-        Assert.True(KeyspaceOf(cluster) is { IsSpread: false, AutoSplit.IsOn: false });
+        Assert.True(KeyspaceOf(cluster) is { IsSharded: false, AutoSplit.IsOn: false });
     }
 
     [Fact]

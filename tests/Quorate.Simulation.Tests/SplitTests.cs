@@ -269,7 +269,7 @@ public sealed partial class SplitTests
             Nodes = 1,
             Spares = 2,
             HasStandby = true,
-            SpreadsStandby = true,
+            DistributesStandby = true,
             ClusterGroup = true,
             PlacesCopies = true,
             Layout = [new("served-1", RedisKind.Machine) { Shards = 2, Replicas = 1 }],

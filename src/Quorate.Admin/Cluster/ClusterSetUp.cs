@@ -17,7 +17,7 @@ internal static class ClusterSetUp
     public static async ValueTask WaitForLevelAsync(INodeClient node, CancellationToken stop)
     {
         long start = node.Time.GetTimestamp();
-        while (node.Level < FeatureLevel.Newest && node.StartObjection is not null && MayWait(node, start, stop))
+        while (node.Level < FeatureLevel.Newest && node.NotReadyReason is not null && MayWait(node, start, stop))
         {
             await Task.Delay(Pause, node.Time, CancellationToken.None).ConfigureAwait(false);
         }

@@ -73,7 +73,8 @@ internal static class MoveRules
                 : $"{Name(to)} holds another site of the same keyspace; choose a member without one";
         }
 
-        return !report.Table.TraitsOf(from).Labels.Satisfies(placed.Label) || report.IsAsSpread(placed, from, to) ? null
+        return !report.Table.TraitsOf(from).Labels.Satisfies(placed.Label)
+            || report.KeepsZoneBalance(placed, from, to) ? null
             : $"the zone of {Name(to)} would hold too many replicas of shard {shard.Value}, and one would be moved "
                 + $"away again; choose a member in the zone of {Name(from)}, or in a zone without a replica";
 

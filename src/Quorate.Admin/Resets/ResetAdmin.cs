@@ -49,7 +49,7 @@ internal sealed class ResetAdmin(
         if (call.IsFromPage) { return new RpcError(GrpcStatus.PermissionDenied, "a web page cannot reset a cluster"); }
         if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         if (_target is not { } target) { return NotForTests; }
-        if (_node.StartObjection is { } starting) { return new RpcError(GrpcStatus.Unavailable, starting); }
+        if (_node.NotReadyReason is { } starting) { return new RpcError(GrpcStatus.Unavailable, starting); }
         if (_node.Level < FeatureLevel.Resets)
         {
             return RpcErrors.NotEverywhere("resets", FeatureLevel.Resets, _node.MemberLevels);

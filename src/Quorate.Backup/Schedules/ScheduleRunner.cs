@@ -240,7 +240,7 @@ internal sealed class ScheduleRunner(
 
     private async ValueTask<ScheduleState> ReadAsync(CancellationToken stop)
     {
-        if (node.StartObjection is not null || node.ClusterShard != ShardId.Cluster) { return ScheduleState.None; }
+        if (node.NotReadyReason is not null || node.ClusterShard != ShardId.Cluster) { return ScheduleState.None; }
         using IReadView? view = (await node.ReadAsync(ShardId.Cluster, ReadLevel.Local, stop)).View;
         return view is null ? ScheduleState.None : ScheduleBook.Read(view);
     }

@@ -47,8 +47,8 @@ public static class ReadLevelText
     {
         null => null,
         { Kind: ReadKind.Local } => "any",
-        { Kind: ReadKind.Bounded, Most: > 0 and var time } => string.Create(CultureInfo.InvariantCulture, $"{Bounded}{Math.Min(time, MostNumber)}ms"),
-        { Kind: ReadKind.BoundedEntries, Most: var entries } => string.Create(CultureInfo.InvariantCulture, $"{Bounded}{Math.Min(entries, MostNumber)}{Entries}"),
+        { Kind: ReadKind.Bounded, MaxStaleness: > 0 and var time } => string.Create(CultureInfo.InvariantCulture, $"{Bounded}{Math.Min(time, MostNumber)}ms"),
+        { Kind: ReadKind.BoundedEntries, MaxStaleness: var entries } => string.Create(CultureInfo.InvariantCulture, $"{Bounded}{Math.Min(entries, MostNumber)}{Entries}"),
         _ => "linearizable",
     };
 

@@ -111,7 +111,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     public override bool AdmitsReply(int bytes) =>
         Volatile.Read(ref _isEnded) == 0 && _buffers?.AdmitsReply?.Invoke(bytes) != false;
 
-    public override bool TryGoOn(in CommandIdentity identity, bool wasSent)
+    public override bool TryHandOff(in CommandIdentity identity, bool wasSent)
     {
         if (_context.Elsewhere is not { } elsewhere || Volatile.Read(ref _isEnded) != 0) { return false; }
         var order = (ProposalOrder?)Order;
@@ -162,7 +162,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     private ReadOnlyMemory<byte> CopyReply(ReadOnlySpan<byte> reply)
     {
         if (_buffers is null) { return ByteArrays.Copy(reply); }
-        _buffers.Reply.Clear(mostKept: 64 * 1024);
+        _buffers.Reply.Clear(maxKept: 64 * 1024);
         _buffers.Reply.Raw(reply);
         return _buffers.Reply.WrittenMemory;
     }

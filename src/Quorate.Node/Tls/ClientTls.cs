@@ -12,9 +12,9 @@ public static class ClientTls
     /// </param>
     /// <param name="certificateFile">The client certificate; null for none.</param>
     /// <param name="keyFile">Its private key.</param>
-    /// <param name="takesAnyServer">True to skip the verification of the server's certificate.</param>
+    /// <param name="skipsVerification">True to skip the verification of the server's certificate.</param>
     /// <exception cref="TlsFileException">A file cannot be used.</exception>
-    public static SslClientAuthenticationOptions Options(string? authorityFile, string? certificateFile, string? keyFile, bool takesAnyServer)
+    public static SslClientAuthenticationOptions Options(string? authorityFile, string? certificateFile, string? keyFile, bool skipsVerification)
     {
         var options = new SslClientAuthenticationOptions();
         if (authorityFile is not null) { TrustPath.Demand(options, TlsFiles.ReadAuthorities(authorityFile)); }
@@ -24,7 +24,7 @@ public static class ClientTls
             options.ClientCertificateContext = SslStreamCertificateContext.Create(certificate, intermediates, offline: true);
         }
 
-        if (takesAnyServer)
+        if (skipsVerification)
         {
             // The user has asked for this explicitly, with --insecure-skip-tls-verify.
 #pragma warning disable CA5359

@@ -27,8 +27,8 @@ public sealed record TlsIdentity
 
     /// <summary>
     /// The certificate authorities (CAs), root or intermediate, from which the other side's certificate must come. The
-    /// system's trust store is never used. If it is null, no certificate is trusted; see <see cref="TakesAnyServer"/>
-    /// and <see cref="AsksCallers"/>.
+    /// system's trust store is never used. If it is null, no certificate is trusted; see
+    /// <see cref="SkipsServerVerification"/> and <see cref="RequiresClientCertificate"/>.
     /// </summary>
     public string? TrustedCaFile { get; init; }
 
@@ -36,10 +36,11 @@ public sealed record TlsIdentity
     public string? RevocationFile { get; init; }
 
     /// <summary>True if a client must present a certificate from a CA in <see cref="TrustedCaFile"/>.</summary>
-    public bool AsksCallers { get; init; }
+    public bool RequiresClientCertificate { get; init; }
 
     /// <summary>
-    /// True if a client certificate's common name is used as the user name. It needs <see cref="AsksCallers"/>.
+    /// True if a client certificate's common name is used as the user name. It needs
+    /// <see cref="RequiresClientCertificate"/>.
     /// </summary>
     public bool NamesUsers { get; init; }
 
@@ -47,7 +48,7 @@ public sealed record TlsIdentity
     /// True if a server's certificate is not verified. TLS then protects against eavesdropping, but not against
     /// impersonation.
     /// </summary>
-    public bool TakesAnyServer { get; init; }
+    public bool SkipsServerVerification { get; init; }
 
     /// <summary>The other side's certificate must have one of these common names. Empty allows any.</summary>
     public ImmutableArray<string> AllowedNames { get; init; } = [];

@@ -68,14 +68,14 @@ internal sealed class TlsMaterial
     public SslServerAuthenticationOptions ForServer(Action<TlsObjection> refused, Action<RemoteChain>? accepted) => new()
     {
         ServerCertificateContext = Context,
-        ClientCertificateRequired = _options.AsksCallers,
+        ClientCertificateRequired = _options.RequiresClientCertificate,
         EnabledSslProtocols = _options.Protocols,
         CipherSuitesPolicy = _suites,
         CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
         CertificateChainPolicy = TrustPath.Policy(_authorities),
         // A resumed session would skip the check of the client's certificate, whose CA may have been replaced since.
-        AllowTlsResume = !_options.AsksCallers,
-        RemoteCertificateValidationCallback = !_options.AsksCallers
+        AllowTlsResume = !_options.RequiresClientCertificate,
+        RemoteCertificateValidationCallback = !_options.RequiresClientCertificate
             ? null
             : (_, certificate, chain, errors) => Validate(certificate, chain, errors, host: null, refused, accepted),
     };
@@ -97,7 +97,7 @@ internal sealed class TlsMaterial
             CertificateChainPolicy = TrustPath.Policy(_authorities),
             AllowTlsResume = false,
             RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                _options.TakesAnyServer || Validate(certificate, chain, errors, host, refused, accepted),
+                _options.SkipsServerVerification || Validate(certificate, chain, errors, host, refused, accepted),
         };
 
     /// <summary>Returns the validity periods of this side's certificates and of the CA.</summary>

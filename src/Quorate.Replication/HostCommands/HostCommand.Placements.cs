@@ -34,11 +34,11 @@ internal static partial class HostCommand
     private const byte EncryptsKind = 24;
 
     // From FeatureLevel.DistributedStandby on.
-    private const byte SpreadStandbyKind = 50;
+    private const byte DistributeStandbyKind = 50;
     private const byte StandbyMoveKind = 51;
 
-    /// <summary>See <see cref="PlacementChange.SpreadStandby"/>. No body.</summary>
-    public static readonly ReadOnlyMemory<byte> SpreadStandby = Begin(SpreadStandbyKind).WrittenMemory;
+    /// <summary>See <see cref="PlacementChange.DistributeStandby"/>. No body.</summary>
+    public static readonly ReadOnlyMemory<byte> DistributeStandby = Begin(DistributeStandbyKind).WrittenMemory;
 
     /// <summary>Creates the placement map. No body.</summary>
     public static readonly ReadOnlyMemory<byte> BeginPlacements = Begin(BeginPlacementsKind).WrittenMemory;
@@ -159,9 +159,10 @@ internal static partial class HostCommand
                 : read;
         }
 
-        if (command is [0, SpreadStandbyKind] or [0, StandbyMoveKind, ..] && level >= FeatureLevel.DistributedStandby)
+        if (command is [0, DistributeStandbyKind] or [0, StandbyMoveKind, ..]
+            && level >= FeatureLevel.DistributedStandby)
         {
-            return command[1] == SpreadStandbyKind ? new PlacementChange.SpreadStandby()
+            return command[1] == DistributeStandbyKind ? new PlacementChange.DistributeStandby()
                 : ReadMove(command, level) is PlacementChange.Move step ? new PlacementChange.StandbyMove(step)
                 : null;
         }
@@ -247,6 +248,6 @@ internal static partial class HostCommand
             if (reported.Labels is { IsEmpty: true } or { IsValid: false }) { return null; }
         }
 
-        return reader.AtEnd && reported.Weight > 0 && System.Text.Encoding.UTF8.GetByteCount(reported.Zone) <= MemberTraits.MostZoneBytes ? reported : null;
+        return reader.AtEnd && reported.Weight > 0 && System.Text.Encoding.UTF8.GetByteCount(reported.Zone) <= MemberTraits.MaxZoneBytes ? reported : null;
     }
 }

@@ -184,10 +184,13 @@ public sealed partial class ShardLoop
             request.Reject(RequestOutcome.NoLeader);
         }
         else if (replica is { IsTombstoned: false }) { replica.Propose(request); }
-        else if (request.Identity is not null || !TryGoOn(request, replica)) { request.Reject(RequestOutcome.NoShard); }
+        else if (request.Identity is not null || !TryHandOff(request, replica))
+        {
+            request.Reject(RequestOutcome.NoShard);
+        }
     }
 
-    /// <summary>Queues a read that <see cref="NodeCore.ReadNear"/> could not serve.</summary>
+    /// <summary>Queues a read that <see cref="NodeCore.ReadLocal"/> could not serve.</summary>
     public void Read(ReadRequest request)
     {
         bool isDeleted = request.Level.Kind == ReadKind.Session && Keyspaces.IsDeleted(request.Shard);
@@ -379,12 +382,12 @@ public sealed partial class ShardLoop
     }
 
     // Passes a command to another member, because the client may not know yet that the shard has just left this node.
-    private bool TryGoOn(ProposeRequest request, Replica? tombstone)
+    private bool TryHandOff(ProposeRequest request, Replica? tombstone)
     {
         UsedNumbers used = tombstone?.Used ?? UsedOf(request.Shard);
         if (used.Requests is not { } numbers || !ContinuesElsewhere(request.Shard)) { return false; }
         ulong sequence = numbers.Skip();
         request.Order?.Last = sequence; // If the replica returns meanwhile, it must not let a later command overtake.
-        return request.TryGoOn(new(Session, sequence, used.Applied, Level), wasSent: false);
+        return request.TryHandOff(new(Session, sequence, used.Applied, Level), wasSent: false);
     }
 }

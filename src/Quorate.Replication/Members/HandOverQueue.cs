@@ -37,7 +37,7 @@ internal sealed class HandOverQueue(ShardLoop loop, Replica replica, RaftCore ra
         // Raft gives the target one election timeout. The second one lets this replica learn of the new leader.
         request.DeadlineTick = replica.Now + (2 * replica.Config.Raft.ElectionTicks);
         _waiting.Add(request);
-        if (loop.Config.Placement?.SpreadsLeadersAt(loop.Level) == true) { raft.PinLeadership(target); }
+        if (loop.Config.Placement?.BalancesLeadersAt(loop.Level) == true) { raft.PinLeadership(target); }
         else { raft.TransferLeadership(target); }
         replica.MarkDirty();
     }

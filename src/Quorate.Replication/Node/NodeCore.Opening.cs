@@ -164,7 +164,7 @@ public sealed partial class NodeCore
     {
         try
         {
-            Config.Together([.. openings.Select(static opening => (Action)opening.Run)]);
+            Config.RunInParallel([.. openings.Select(static opening => (Action)opening.Run)]);
         }
         catch
         {

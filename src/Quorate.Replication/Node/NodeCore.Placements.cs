@@ -12,7 +12,7 @@ public sealed partial class NodeCore
     internal NodeVolumes VolumeHost { get; }
 
     /// <summary>True while files of replicas that have left this node are yet to be deleted. Any thread.</summary>
-    public bool GivesBack => Reconciler.IsBusy;
+    public bool IsDeletingReplicas => Reconciler.IsBusy;
 
     /// <summary>
     /// The replication lag of this standby member: the staleness of its least recent replica. It is null on any other

@@ -263,7 +263,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
                     return;
                 }
 
-                // ShardLoop.TryGoOn may have allocated sequence numbers while the job ran.
+                // ShardLoop.TryHandOff may have allocated sequence numbers while the job ran.
                 if (used.Requests is not null) { created!.ContinueAfter(used); }
                 node.AddReplica(created!);
                 if (isFirst) { loop.FirstElections.Add(created!, voters); }

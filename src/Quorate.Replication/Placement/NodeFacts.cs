@@ -12,8 +12,8 @@ public readonly record struct HeldShard(ShardId Shard, long Bytes, bool IsLeader
     private const int MaxUnheard = 7;
     private const int RateUnit = 4096;
 
-    /// <summary>The smoothed write rate in bytes per second; see <see cref="WritePaces"/>.</summary>
-    public long WritePace { get; init; }
+    /// <summary>The smoothed write rate in bytes per second; see <see cref="WriteRates"/>.</summary>
+    public long WriteRate { get; init; }
 
     /// <summary>See <see cref="ShardStatus.DeadBytes"/>.</summary>
     public long DeadBytes { get; init; }
@@ -45,7 +45,7 @@ public readonly record struct HeldShard(ShardId Shard, long Bytes, bool IsLeader
         IsPinned = (state & 2) != 0,
         IsUnready = (state & 4) != 0,
         Unheard = (int)((state >> 3) & MaxUnheard),
-        RecentRate = Math.Min((long)(state >> 6), WritePaces.MaxRate / RateUnit) * RateUnit,
+        RecentRate = Math.Min((long)(state >> 6), WriteRates.MaxRate / RateUnit) * RateUnit,
     };
 }
 
@@ -103,8 +103,8 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
 
         bool hasDead = Shards.Any(static held => held.DeadBytes > 0);
         bool hasMore = hasDead || !Splits.IsEmpty || Shards.Any(static held => held.Volume is not null);
-        if (!hasMore && Sent.IsEmpty && Shards.All(static held => held.WritePace == 0)) { return; }
-        foreach (HeldShard held in Shards) { writer.VarUInt((ulong)held.WritePace); }
+        if (!hasMore && Sent.IsEmpty && Shards.All(static held => held.WriteRate == 0)) { return; }
+        foreach (HeldShard held in Shards) { writer.VarUInt((ulong)held.WriteRate); }
         writer.VarUInt((ulong)Sent.Length);
         foreach ((ShardId shard, NodeId to, long bytes, long total, long milliseconds) in Sent)
         {
@@ -145,7 +145,7 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
         SentCopy[] sent = [];
         if (reader.Remaining > 0)
         {
-            for (int i = 0; i < shards.Length; i++) { shards[i] = shards[i] with { WritePace = (long)reader.VarUInt() }; }
+            for (int i = 0; i < shards.Length; i++) { shards[i] = shards[i] with { WriteRate = (long)reader.VarUInt() }; }
             sent = new SentCopy[reader.Count(reader.Remaining / MinCopyBytes)];
             for (int i = 0; i < sent.Length; i++) { sent[i] = new(new(reader.VarUInt()), new(reader.U64()), (long)reader.VarUInt(), (long)reader.VarUInt(), (long)reader.VarUInt()); }
         }
@@ -160,7 +160,7 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
             splits = [.. read];
         }
 
-        bool isSound = reader.AtEnd && total <= long.MaxValue && free <= total && shards.All(static shard => shard.Bytes >= 0 && shard.WritePace is >= 0 and <= WritePaces.MaxRate) &&
+        bool isSound = reader.AtEnd && total <= long.MaxValue && free <= total && shards.All(static shard => shard.Bytes >= 0 && shard.WriteRate is >= 0 and <= WriteRates.MaxRate) &&
             sent.All(static copy => copy.Bytes >= 0 && copy.Total >= copy.Bytes && copy.Milliseconds >= 0);
         return isSound
             ? new((long)total, (long)free, pressure, [.. shards]) { Sent = [.. sent], Splits = splits }
@@ -282,5 +282,5 @@ public sealed record PlacementLimits
     /// True to balance the leaders of all shards. False selects the rule of release 4, which balances only those of
     /// shards with a replication factor. Default: true.
     /// </summary>
-    public bool SpreadsLeaders { get; init; } = true;
+    public bool BalancesLeaders { get; init; } = true;
 }

@@ -18,7 +18,7 @@ public sealed record PlacementConfig
     /// True if a standby region distributes shards among its members, instead of keeping every shard on each. It is
     /// false only in simulations of release 4. Default: true.
     /// </summary>
-    public bool SpreadsStandby { get; init; } = true;
+    public bool DistributesStandby { get; init; } = true;
 
     /// <summary>True if it encrypts its data directory.</summary>
     public bool Encrypts { get; init; }
@@ -62,7 +62,7 @@ public sealed record PlacementConfig
     /// Default: 6,000, a minute.
     /// </summary>
     /// <remarks>
-    /// With <see cref="PlacementLimits.SpreadsLeaders"/>, the cooldown of transfers is a third of this, because each
+    /// With <see cref="PlacementLimits.BalancesLeaders"/>, the cooldown of transfers is a third of this, because each
     /// round waits for new load reports.
     /// </remarks>
     public int RestTicks { get; init; } = 6_000;
@@ -70,5 +70,5 @@ public sealed record PlacementConfig
     /// <summary>The planner's limits.</summary>
     public PlacementLimits Limits { get; init; } = new();
 
-    internal bool SpreadsLeadersAt(int level) => Limits.SpreadsLeaders && level >= Core.FeatureLevel.LeaderBalancing;
+    internal bool BalancesLeadersAt(int level) => Limits.BalancesLeaders && level >= Core.FeatureLevel.LeaderBalancing;
 }

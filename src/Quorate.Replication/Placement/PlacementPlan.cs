@@ -45,9 +45,9 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         SpreadOverZones(draft);
         RelieveDisks(draft, limits);
         Balance(draft, limits);
-        if (!limits.SpreadsLeaders) { return new(draft.Steps, Lead(draft, resting), isOutage); }
+        if (!limits.BalancesLeaders) { return new(draft.Steps, Lead(draft, resting), isOutage); }
         var spread =
-            new LeaderSpread(new(table, nodes) { Limits = limits, Keyspaces = keyspaces ?? KeyspaceList.Empty });
+            new LeaderBalancer(new(table, nodes) { Limits = limits, Keyspaces = keyspaces ?? KeyspaceList.Empty });
         IEnumerable<ShardPlacements> calm =
             draft.Shards.Where(one => draft.IsSettled(one) && !resting.Contains(one.Shard));
         return new(draft.Steps, spread.Plan(calm), isOutage);
@@ -214,7 +214,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
                 .OrderByDescending(draft.SizeOf).ThenBy(static shard => shard.Shard))
             {
                 if (Successor(draft, shard, full.Node) is { Value: > 0 } receiver
-                    && IsAsSpread(draft, shard, full.Node, receiver))
+                    && KeepsZoneBalance(draft, shard, full.Node, receiver))
                 {
                     draft.TryAdd(PlacementReason.FullDisk, shard, receiver, full.Node);
                     break; // The freed space is known only after the move.
@@ -263,7 +263,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
                     .OrderByDescending(draft.UnitsOf).ThenByDescending(shard => PlanDraft.TieBreaker(shard.Shard, to)))
                 {
                     if (draft.IsPinned(from, shard)) { continue; }
-                    if (IsAsSpread(draft, shard, from, to) && draft.TryAdd(PlacementReason.Balance, shard, to, from)) { return true; }
+                    if (KeepsZoneBalance(draft, shard, from, to) && draft.TryAdd(PlacementReason.Balance, shard, to, from)) { return true; }
                 }
             }
         }
@@ -274,7 +274,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
     private static bool ExceedsTolerance((long Above, long Share) node, PlacementLimits limits) =>
         Int128.Abs(node.Above) * 100 > (Int128)node.Share * limits.GapPercent;
 
-    internal static bool IsAsSpread(PlanDraft draft, ShardPlacements shard, NodeId from, NodeId to)
+    internal static bool KeepsZoneBalance(PlanDraft draft, ShardPlacements shard, NodeId from, NodeId to)
     {
         NodeId[] holders = PlanDraft.HoldersOf(shard);
         ZoneRules zones = ZonesFor(draft, shard, to);

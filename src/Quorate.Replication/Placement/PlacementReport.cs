@@ -173,11 +173,11 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     public IEnumerable<SentCopy> SentOf(ShardId shard) => Nodes.SelectMany(static member => member.Load?.Sent ?? []).Where(copy => copy.Shard == shard);
 
     /// <summary>True if moving a replica does not worsen the shard's distribution over zones.</summary>
-    public bool IsAsSpread(ShardPlacements shard, NodeId from, NodeId to) => PlacementPlan.IsAsSpread(new(Table, Nodes, Limits), shard, from, to);
+    public bool KeepsZoneBalance(ShardPlacements shard, NodeId from, NodeId to) => PlacementPlan.KeepsZoneBalance(new(Table, Nodes, Limits), shard, from, to);
 
     /// <summary>The members that could lead a shard in place of its leader now.</summary>
     public IEnumerable<NodeId> SuccessorsOf(ShardId shard) =>
-        Table.Find(shard) is { } placed ? new LeaderSpread(this).Successors(placed) : [];
+        Table.Find(shard) is { } placed ? new LeaderBalancer(this).Successors(placed) : [];
 
     /// <summary>
     /// Chooses the members for a new shard by the planner's rules. It returns fewer if too few qualify.

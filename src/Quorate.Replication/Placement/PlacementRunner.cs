@@ -23,7 +23,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     // The NodeCore.Age at which each shard's split was last requested.
     private readonly SortedDictionary<ShardId, long> _splitAsked = [];
     private readonly SplitSurveys _surveys = new(node, config);
-    private readonly WritePaces _paces = new();
+    private readonly WriteRates _paces = new();
     private readonly ReportedWriteRates _reportedRates = new();
 
     // The inputs of the last empty plan.
@@ -50,9 +50,9 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     public (long BySize, long ByLoad) Splits { get; private set; }
 
     /// <summary>The limits at the cluster's feature level.</summary>
-    public PlacementLimits Limits => config.Limits with { SpreadsLeaders = SpreadsLeaders };
+    public PlacementLimits Limits => config.Limits with { BalancesLeaders = BalancesLeaders };
 
-    private bool SpreadsLeaders => config.SpreadsLeadersAt(node.Level);
+    private bool BalancesLeaders => config.BalancesLeadersAt(node.Level);
 
     private int SecondTicks => Math.Max(1, 1000 / node.Config.TickMilliseconds);
 
@@ -238,13 +238,13 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
         HeldShard Held(Replica replica, ShardStatus now) => new(now.Shard, now.DiskBytes, now.Role == Role.Leader)
         {
-            WritePace = reportsAll ? _paces.Of(replica.Shard, replica.AppliedBytes, node.Milliseconds) : 0,
+            WriteRate = reportsAll ? _paces.Of(replica.Shard, replica.AppliedBytes, node.Milliseconds) : 0,
             DeadBytes = node.Level >= FeatureLevel.DeadByteReports ? now.DeadBytes : 0,
             Volume = replica.Volume?.Size,
-            IsPinned = SpreadsLeaders && replica.HandOvers.IsPinned,
-            IsUnready = SpreadsLeaders && !IsReadyToLead(replica, now),
-            Unheard = SpreadsLeaders ? now.Members.Count(member => !HasHeardLately(member.Node)) : 0,
-            RecentRate = SpreadsLeaders ? _paces.RecentOf(replica.Shard) : 0,
+            IsPinned = BalancesLeaders && replica.HandOvers.IsPinned,
+            IsUnready = BalancesLeaders && !IsReadyToLead(replica, now),
+            Unheard = BalancesLeaders ? now.Members.Count(member => !HasHeardLately(member.Node)) : 0,
+            RecentRate = BalancesLeaders ? _paces.RecentOf(replica.Shard) : 0,
         };
     }
 
@@ -322,8 +322,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         foreach (PlacementStep step in standby) { ProposeMove(keeper, step, isStandby: true); }
         foreach (LeaderStep step in node.Now >= _nextTransfers ? plan.Leaders : [])
         {
-            if (SpreadsLeaders) { _nextTransfers = node.Now + config.LoadTicks + node.Config.Raft.ElectionTicks; }
-            _resting[step.Shard] = node.Age + (SpreadsLeaders ? config.RestTicks / 3 : config.RestTicks);
+            if (BalancesLeaders) { _nextTransfers = node.Now + config.LoadTicks + node.Config.Raft.ElectionTicks; }
+            _resting[step.Shard] = node.Age + (BalancesLeaders ? config.RestTicks / 3 : config.RestTicks);
             AssumeTransferred(step);
             if (step.From == node.Config.Node) { LeadElsewhere(step.Shard, step.To); }
             else { PeerFrame.AddLeadElsewhere(node.FrameTo(step.From), step.Shard, step.To); }
@@ -365,7 +365,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         shard,
         replica =>
         {
-            if (config.SpreadsLeadersAt(replica.Loop.Level)) { replica.HandOvers.Offer(to); }
+            if (config.BalancesLeadersAt(replica.Loop.Level)) { replica.HandOvers.Offer(to); }
             else { replica.TransferToBest(voter => replica.PlaceOf(voter) == to && replica.Peers.IsCaughtUp(voter)); }
         });
 
@@ -401,7 +401,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         {
             ulong reported = (member.IsHeard ? 1UL : 0) | (member.IsLost ? 2UL : 0) | ((ulong)member.Mode << 2) | (member.Load is null ? 16UL : 0);
             state = unchecked((state * 31) + reported);
-            if (!SpreadsLeaders || member.Load is not { } load) { continue; }
+            if (!BalancesLeaders || member.Load is not { } load) { continue; }
             state = unchecked((state * 31) + (load.Pressure > config.Limits.MaxPressure ? 1UL : 0));
             foreach (HeldShard held in load.Shards)
             {
@@ -411,7 +411,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
         // A member that lacks a shard that all members should hold gets it once its disk and its load allow that.
         int full = facts.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving });
-        bool hasChoice = node.Map.Placements!.IsChosen || node.Map.Placements.SpreadsStandby
+        bool hasChoice = node.Map.Placements!.IsChosen || node.Map.Placements.DistributesStandby
             || node.Map.Placements.Serving.All.Any(shard => shard.Wanted.Length < full);
         return hasChoice ? unchecked((state * 31) + (ulong)_reportedTick) : state;
     }

@@ -28,7 +28,7 @@ internal sealed class PlanDraft
         foreach (HeldShard held in nodes.SelectMany(static node => node.Load?.Shards ?? []))
         {
             _sizes[held.Shard] = Math.Max(held.Bytes, _sizes.GetValueOrDefault(held.Shard));
-            _paces[held.Shard] = Math.Max(held.WritePace, _paces.GetValueOrDefault(held.Shard));
+            _paces[held.Shard] = Math.Max(held.WriteRate, _paces.GetValueOrDefault(held.Shard));
             if (held.Volume is not null) { _volumes.Add(held.Shard); }
         }
 

@@ -46,8 +46,8 @@ internal sealed class EntryApplier(
             }
         }
 
-        int mostAtOnce = reader.Remaining > 1 ? int.MaxValue : replica.Buggify("small-steps") ? 2 : StepKeys;
-        steps.StepWork = mostAtOnce < StepKeys ? 2 : CommandSteps.DefaultWork;
+        int maxKeysPerStep = reader.Remaining > 1 ? int.MaxValue : replica.Buggify("small-steps") ? 2 : StepKeys;
+        steps.StepWork = maxKeysPerStep < StepKeys ? 2 : CommandSteps.DefaultWork;
         int number = 0;
         while (reader.TryNext(
             out ulong session, out ulong sequence, out LogIndex firstIndex, out ReadOnlySpan<byte> command))
@@ -101,7 +101,7 @@ internal sealed class EntryApplier(
             }
 
             bool isAwaited = proposals.Find(session, sequence) is not null;
-            if (!ApplyCommand(entry, reader.Stamp, command, reader.Level, mostAtOnce, isAwaited))
+            if (!ApplyCommand(entry, reader.Stamp, command, reader.Level, maxKeysPerStep, isAwaited))
             {
                 _steppedAt = entry.Index;
                 if (steps.IsActive) { _deferred = (number, isAwaited); }
@@ -134,7 +134,7 @@ internal sealed class EntryApplier(
     public void Rest(int keptBytes) => _reply.Clear(keptBytes);
 
     private bool ApplyCommand(
-        in LogEntry entry, HybridTime stamp, ReadOnlySpan<byte> command, int level, int mostAtOnce, bool isAwaited)
+        in LogEntry entry, HybridTime stamp, ReadOnlySpan<byte> command, int level, int maxKeysPerStep, bool isAwaited)
     {
         LogIndex index = entry.Index;
         _reply.Clear();
@@ -148,7 +148,7 @@ internal sealed class EntryApplier(
             var committed = new CommittedCommand(index, stamp, command, clock.Applied, replica.Members.Voters)
             {
                 Level = level,
-                MostAtOnce = mostAtOnce,
+                MaxKeysPerStep = maxKeysPerStep,
                 IsAwaited = isAwaited,
                 Steps = steps,
                 Entry = entry.Payload,

@@ -215,7 +215,7 @@ internal sealed class ProposalQueue
             QueuedCommand command = NamedCommand(request);
             Remove(request);
             var identity = new CommandIdentity(command.Session, command.Sequence, command.FirstIndex, _loop.Level);
-            if (continues && request.TryGoOn(identity, request.WasSent))
+            if (continues && request.TryHandOff(identity, request.WasSent))
             {
                 Probes.WentOn.Hit();
                 continue;

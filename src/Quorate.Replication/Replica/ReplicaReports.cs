@@ -28,7 +28,7 @@ internal sealed class ReplicaReports(
     // Protocol front ends refuse some requests at once if there is no leader. During a transfer, those requests must
     // wait instead.
     private ReplicaId Leader =>
-        loop.Config.Placement is { Limits.SpreadsLeaders: true } ? raft.ExpectedLeader : raft.Leader;
+        loop.Config.Placement is { Limits.BalancesLeaders: true } ? raft.ExpectedLeader : raft.Leader;
 
     /// <summary>Reports damage in a member that has no peer that could repair it.</summary>
     public void NoteLastingDamage()

@@ -16,7 +16,7 @@ internal sealed class RemoteFacts(ShardLoop loop, Replica replica) : IOtherShard
     public LogIndex Entry { get; set; }
 
     /// <summary>True if questions about the shard go to other members, instead of to a local replica.</summary>
-    public bool Covers(ShardId shard) => loop.Map.Placements is { SpreadsStandby: true } && shard != replica.Shard
+    public bool Covers(ShardId shard) => loop.Map.Placements is { DistributesStandby: true } && shard != replica.Shard
         && (loop.View.IsSealing || loop.Peek(shard) is not { Gate.HasData: true });
 
     public bool IsAsked(FactQuestion question) => _known.ContainsKey(question);

@@ -95,8 +95,8 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
 
     // True if this consistent member is to hold an index shard that only some standby members hold. Even an empty
     // replica must then wait for chunks, because a takeover may already rely on this member.
-    private bool JoinsSpreadIndex => loop.View.Standby == StandbyState.Consistent
-        && loop.Map.Placements is { SpreadsStandby: true } map && map.Find(replica.Shard) is { Copies: > 0 } placed
+    private bool JoinsDistributedIndex => loop.View.Standby == StandbyState.Consistent
+        && loop.Map.Placements is { DistributesStandby: true } map && map.Find(replica.Shard) is { Copies: > 0 } placed
         && placed.Copies < map.StandbyMembers.Count();
 
     // The highest commit index that may be persisted. It stays below any entry that waits for chunks, so a restart
@@ -150,7 +150,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// </summary>
     public bool AdmitsSnapshot(LogIndex index)
     {
-        if (AwaitsChunks && (!replica.KnowsNoMembers || JoinsSpreadIndex) && !replica.IsHalted
+        if (AwaitsChunks && (!replica.KnowsNoMembers || JoinsDistributedIndex) && !replica.IsHalted
             && index > Chunks!.ReleasedSnapshot && index > replica.Applied)
         {
             Chunks.OfferedSnapshot = index;
@@ -162,7 +162,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         // An empty child shard waits too, because its parent may hold the only rows of shards that were split from the
         // child. So does an unsharded keyspace, which may have been sharded since this member's version of the map.
         bool hasSlots = IsOn && (!replica.KnowsNoMembers || origin is not null) && replica.Machine is ISplitMachine
-            && loop.Keyspaces.Find(replica.Shard) is { IsSpread: true } or { HasOneShard: true };
+            && loop.Keyspaces.Find(replica.Shard) is { IsSharded: true } or { HasOneShard: true };
         if (hasSlots && index > _offered.Through) { _offered = (index, loop.Milliseconds); }
         DelaysSnapshot = hasSlots && !(loop.Peek(ShardId.Cluster)?.LastServedRound?.AskedAt > _offered.Since
             && !(replica.KnowsNoMembers && origin?.Stage == SplitStage.Begun)

@@ -36,7 +36,7 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
     public ImmutableArray<PlacementStep> Make(PlacementLimits limits)
     {
         bool isSwitching = nodes.Any(static member => member.Traits.Standby == StandbyRole.Promoting);
-        if (!table.SpreadsStandby || isSwitching || !_layout.Members.All(_members.ContainsKey)) { return []; }
+        if (!table.DistributesStandby || isSwitching || !_layout.Members.All(_members.ContainsKey)) { return []; }
         ShardPlacements[] shards =
             [.. table.All.Where(shard => _layout.ReplicasOf(shard.Shard) < _layout.Members.Count).Select(InRegion)];
         if (shards.Length == 0) { return []; }
@@ -87,7 +87,8 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
         let shares = draft.Shares(label)
         from shard in draft.Shards.Where(shard => shard.Label == label && draft.IsSettled(shard))
         let to = draft.Receiver(shard, giver)
-        where shares.ContainsKey(giver) && shares.ContainsKey(to) && PlacementPlan.IsAsSpread(draft, shard, giver, to)
+        where shares.ContainsKey(giver) && shares.ContainsKey(to)
+            && PlacementPlan.KeepsZoneBalance(draft, shard, giver, to)
             && 2 * (shares[giver].Above - shares[to].Above) > 3 * draft.UnitsOf(shard)
         select new PlacementStep(
             PlacementReason.Balance, shard.Shard, shard.WantedAt, to, NodeId.None, draft.SizeOf(shard));

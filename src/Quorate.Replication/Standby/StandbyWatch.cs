@@ -50,7 +50,7 @@ internal sealed class StandbyWatch(NodeCore node)
         ? _layout
         : _layout = (node.Map, new(node.Map.Placements ?? PlacementTable.Empty, node.Keyspaces)))!.Value.Layout;
 
-    private bool Spreads => node.Map.Placements is { SpreadsStandby: true };
+    private bool IsDistributed => node.Map.Placements is { DistributesStandby: true };
 
     private ShardId[] Shards => [ShardId.Cluster, ShardId.First, .. node.Keyspaces.Shards];
 
@@ -109,7 +109,7 @@ internal sealed class StandbyWatch(NodeCore node)
     /// </summary>
     public RegionSurvey? SurveyRegion()
     {
-        if (!Spreads || _file.State == StandbyState.None) { return null; }
+        if (!IsDistributed || _file.State == StandbyState.None) { return null; }
         ulong quiescentStateHash = node.View.IsSealing ? QuiescentStateHash() : 0;
         return new(
             [.. Shards.Union(node.Shards).Select(Describe)],
@@ -120,7 +120,7 @@ internal sealed class StandbyWatch(NodeCore node)
     /// <summary>Sends the progress of each replica to all members, for the planner. It needs a control turn.</summary>
     public void ReportCopies()
     {
-        if (!Spreads || !node.Map.IsStandby(Self)) { return; }
+        if (!IsDistributed || !node.Map.IsStandby(Self)) { return; }
         Dictionary<ShardId, StandbyCopy> copies = node.Map.Placements!.All.Where(shard => shard.On(Self) is not null)
             .ToDictionary(static shard => shard.Shard, shard => new StandbyCopy(shard.WantedAt, StageOf(shard)));
         _empty = [.. copies.Keys.Where(shard => node.Find(shard) is { KnowsNoMembers: true })];
@@ -154,10 +154,10 @@ internal sealed class StandbyWatch(NodeCore node)
     {
         Questions.Survivors = survivors;
         if (_file.State is StandbyState.None or StandbyState.Sealed || _rewinding > 0 || !ListsGivenUp()) { return; }
-        if (Spreads && !node.View.IsSealing) { node.Publish(node.View with { IsSealing = true }); }
+        if (IsDistributed && !node.View.IsSealing) { node.Publish(node.View with { IsSealing = true }); }
         ulong own = QuiescentStateHash();
         foreach (ShardId child in UntrimmedChildren) { node.Reconciler.Rebuild(child); }
-        if (own == 0 || (Spreads && own != quiescentStateHash)) { return; }
+        if (own == 0 || (IsDistributed && own != quiescentStateHash)) { return; }
         Replica[] replicas = [.. Replicas.Where(replica => !IsHaltedOrVoting(replica))];
         _rewinding = replicas.Length + 1;
         foreach (Replica replica in replicas) { replica.Gate.Rewind(() => replica.Loop.Note(Rewound)); }
@@ -242,11 +242,11 @@ internal sealed class StandbyWatch(NodeCore node)
             return;
         }
 
-        bool begins = !Spreads && node.Level >= FeatureLevel.DistributedStandby
-            && node.Config.Placement!.SpreadsStandby;
+        bool begins = !IsDistributed && node.Level >= FeatureLevel.DistributedStandby
+            && node.Config.Placement!.DistributesStandby;
         if (!begins && node.Map.IsStandby(Self)) { return; }
         _isEnrolling = true;
-        node.ChangeMap(begins ? HostCommand.SpreadStandby : HostCommand.StandBy(Self), _ => _isEnrolling = false);
+        node.ChangeMap(begins ? HostCommand.DistributeStandby : HostCommand.StandBy(Self), _ => _isEnrolling = false);
     }
 
     private void Check()
@@ -281,7 +281,7 @@ internal sealed class StandbyWatch(NodeCore node)
             (long freshAt, LogIndex applied) = _shards.GetValueOrDefault(shard, (unknown, LogIndex.Zero));
             if (node.Find(shard) is not { } replica)
             {
-                bool isElsewhere = Spreads && !node.Map.Wants(Self, shard);
+                bool isElsewhere = IsDistributed && !node.Map.Wants(Self, shard);
                 next[shard] = isElsewhere ? (Never, LogIndex.Zero) : (freshAt, applied);
                 if (isElsewhere) { continue; }
                 node.Reconciler.Note(shard); // Its creation may be waiting for a split that a snapshot has skipped.
@@ -302,7 +302,7 @@ internal sealed class StandbyWatch(NodeCore node)
         }
 
         _shards = next;
-        _freshAt = next.Where(one => !Spreads || one.Key == ShardId.Cluster || Layout.ReliesOn(Self, one.Key))
+        _freshAt = next.Where(one => !IsDistributed || one.Key == ShardId.Cluster || Layout.ReliesOn(Self, one.Key))
             .Min(static one => one.Value.FreshAt);
     }
 
@@ -312,14 +312,14 @@ internal sealed class StandbyWatch(NodeCore node)
     {
         var consistent = new StandbyFile(StandbyState.Consistent, Generations())
         {
-            Verified = Spreads ? string.Join(' ', Gated.Select(GenerationTextOf)) : "",
+            Verified = IsDistributed ? string.Join(' ', Gated.Select(GenerationTextOf)) : "",
         };
         if (_file == consistent) { return true; }
         bool isSame = _verifying.Generations == consistent.Generations && !Replicas.Any(IsHaltedOrVoting);
         _verifying = (consistent.Generations, isSame ? _verifying.Since ?? node.Milliseconds : null);
         if (!isSame) { _confirmed.Clear(); }
         if (Gated.Any(static one => one.Gate.HasUnsavedCommit)) { return false; }
-        bool hasNoNewFiles = Spreads && (Survey() == StandbyState.Consistent || Gated.All(IsVerified));
+        bool hasNoNewFiles = IsDistributed && (Survey() == StandbyState.Consistent || Gated.All(IsVerified));
         if (hasNoNewFiles || shards.Count(HasCaughtUp) == shards.Length) { Record(consistent); }
         return _file == consistent;
     }
@@ -328,7 +328,7 @@ internal sealed class StandbyWatch(NodeCore node)
     private bool HasCaughtUp(ShardId shard)
     {
         Replica? own = node.Find(shard);
-        if (!Spreads || own is { Gate.HasData: true })
+        if (!IsDistributed || own is { Gate.HasData: true })
         {
             return own is not null && (own.Volume is not null || own.LastServedRound?.AskedAt > _verifying.Since);
         }

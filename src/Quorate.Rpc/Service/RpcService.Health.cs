@@ -168,7 +168,7 @@ internal sealed partial class RpcService
         ReadLevel level, Func<KvAlarmType, bool> isAlarming, CancellationToken stop)
     {
         if (level == ReadLevel.Linearizable && _node.HoldReason is { } held) { return held; }
-        string? starting = level == ReadLevel.Linearizable ? _node.StartObjection : null;
+        string? starting = level == ReadLevel.Linearizable ? _node.NotReadyReason : null;
         foreach (KvAlarm alarm in _node.AlarmsOfOtherShards(_shard))
         {
             if (isAlarming(alarm.Type)) { return "ALARM " + HealthProblems.NameOf(alarm.Type); }

@@ -55,7 +55,7 @@ internal sealed partial class RpcService
         }
 
         if (response.Leader == 0) { response.Errors.Add(RpcErrors.NoLeader.Message); }
-        else if (_node.StartObjection is { } starting) { response.Errors.Add(starting); }
+        else if (_node.NotReadyReason is { } starting) { response.Errors.Add(starting); }
         if (_node.HoldReason is { } held) { response.Errors.Add(held); }
         response.Errors.Add(alarms.Union(_node.AlarmsOfOtherShards(_shard)).Select(RpcErrors.AlarmText));
         response.Errors.Add((await AllProblemsAsync(call.Stop).ConfigureAwait(false)).Select(static one => one.Reason));

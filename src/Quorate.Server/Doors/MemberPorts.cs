@@ -39,7 +39,7 @@ internal static class MemberPorts
             TlsScheme = url.Scheme.Tls,
             Loopback = url.IsLoopback,
             Tls = url.IsTls,
-            RequiresCertificate = url.IsTls && tls.AsksCallers,
+            RequiresCertificate = url.IsTls && tls.RequiresClientCertificate,
         };
     }
 }

@@ -299,7 +299,7 @@ internal static class ClusterJoin
         (string certificate, string key) = peers.CallerCertFile.Length > 0 ? (peers.CallerCertFile, peers.CallerKeyFile)
             : peers.HasFiles ? (peers.CertFile, peers.KeyFile)
             : (clients.CertFile, clients.KeyFile);
-        return ClientTls.Options(Given(clients.TrustedCaFile) ?? Given(peers.TrustedCaFile), Given(certificate), Given(key), takesAnyServer: false);
+        return ClientTls.Options(Given(clients.TrustedCaFile) ?? Given(peers.TrustedCaFile), Given(certificate), Given(key), skipsVerification: false);
 
         static string? Given(string file) => file.Length > 0 ? file : null;
     }

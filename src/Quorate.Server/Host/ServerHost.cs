@@ -256,7 +256,7 @@ internal static class ServerHost
         ServiceManager manager = surroundings.IsGuest ? ServiceManager.None : ServiceManager.OfThisProcess;
         node.IsCatchingUp = true;
         node.IsJoining = !settings.Join.IsEmpty;
-        node.StartObjection = Readiness.CatchingUp;
+        node.NotReadyReason = Readiness.CatchingUp;
         DoorHost doors;
         try
         {
@@ -378,7 +378,7 @@ internal static class ServerHost
         await Task.WhenAny(stopping, least);
 
         // The groups of keyspaces follow: until they have let it go, its vote may be needed for just that. Then it gives back what it held of them.
-        while (!stopping.IsCompleted && !most.IsCompleted && (node.GivesBack || node.Statuses.Any(status => status.Members.Any(member => member.Node == node.Node))))
+        while (!stopping.IsCompleted && !most.IsCompleted && (node.IsDeletingReplicas || node.Statuses.Any(status => status.Members.Any(member => member.Node == node.Node))))
         {
             // There may be thousands, and they let it go some at a time.
             int holding = node.Statuses.Count(status => status.Members.Any(member => member.Node == node.Node));
@@ -414,7 +414,7 @@ internal static class ServerHost
 
             bool isNew = !gate.HadData && settings.Join.IsEmpty;
             if (isNew && resets is not null) { await resets.RecordFirstBaselineAsync(stop); }
-            node.StartObjection = null;
+            node.NotReadyReason = null;
 
             // Scripts written for etcd wait for these words.
             log.Write(

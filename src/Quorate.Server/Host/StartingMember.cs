@@ -59,5 +59,5 @@ internal sealed class StartingMember(
     }
 
     public void SetObjection(string? objection) =>
-        node.StartObjection = objection ?? (settings.Seed.Length > 0 ? MemberSeed.Objection : null);
+        node.NotReadyReason = objection ?? (settings.Seed.Length > 0 ? MemberSeed.Objection : null);
 }

@@ -292,12 +292,12 @@ internal sealed record ServerSettings
                 + $"Use at least {5 * HeartbeatMilliseconds}ms, or shorten the heartbeat interval.";
         }
 
-        if (Zone.Length > MemberTraits.MostZoneBytes
+        if (Zone.Length > MemberTraits.MaxZoneBytes
             || Zone.Any(static c => !char.IsAsciiLetterOrDigit(c) && c is not ('.' or '-' or '_' or '/'))
             || (Zone.Length > 0 && Zone.Split('/').Contains("")))
         {
             yield return $"{Written(SettingKeys.Zone)} is '{Zone}', which is not a valid zone. Use a path such as "
-                + $"eu-1/rack-2, with at most {MemberTraits.MostZoneBytes} letters, digits, '.', '-', '_' and '/'.";
+                + $"eu-1/rack-2, with at most {MemberTraits.MaxZoneBytes} letters, digits, '.', '-', '_' and '/'.";
         }
 
         if (Labels.All.Length > MemberLabels.MaxCount)

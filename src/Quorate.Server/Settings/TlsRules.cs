@@ -28,7 +28,7 @@ internal static class TlsRules
                     + $"{settings.Written(keys.CertFile)} is set.";
             }
 
-            if (tls.HasFiles || tls.Auto || tls.AsksCallers)
+            if (tls.HasFiles || tls.Auto || tls.RequiresClientCertificate)
             {
                 foreach (ServerUrl url in urls.Where(u => !u.IsTls))
                 {
@@ -37,7 +37,8 @@ internal static class TlsRules
             }
         }
 
-        bool protectsClients = settings.ClientTls.HasFiles || settings.ClientTls.Auto || settings.ClientTls.AsksCallers;
+        bool protectsClients = settings.ClientTls.HasFiles || settings.ClientTls.Auto
+            || settings.ClientTls.RequiresClientCertificate;
         (SettingKey Key, ServerUrl Url)[] own =
         [
             .. settings.ReadListens.Select(static r => (SettingKeys.ReadListen, r.Url)),
@@ -53,7 +54,7 @@ internal static class TlsRules
             yield return $"{settings.Written(SettingKeys.PeerAutoTls)} encrypts peer connections but does not "
                 + "authenticate them. Anyone who can reach the peer port can act as a member.";
         }
-        else if (settings.UsesPeerTls && !settings.PeerTls.AsksCallers)
+        else if (settings.UsesPeerTls && !settings.PeerTls.RequiresClientCertificate)
         {
             yield return "Incoming peer connections are not authenticated. To require certificates, set "
                 + $"{settings.Written(SettingKeys.PeerClientCertAuth)} and --peer-trusted-ca-file.";
@@ -107,7 +108,7 @@ internal static class TlsRules
         // What limits whose certificates are taken would be silence if nobody is asked for one.
         (SettingKey? Key, bool IsGiven)[] limits =
             [(keys.CrlFile, tls.CrlFile.Length > 0), (keys.AllowedCn, !tls.AllowedNames.IsEmpty), (keys.AllowedHostname, !tls.AllowedHostnames.IsEmpty)];
-        foreach ((SettingKey? limit, bool _) in limits.Where(l => l.IsGiven && !tls.AsksCallers))
+        foreach ((SettingKey? limit, bool _) in limits.Where(l => l.IsGiven && !tls.RequiresClientCertificate))
         {
             yield return $"{settings.Written(limit!)} is set, but connections need no certificate. Set {ca} too.";
         }

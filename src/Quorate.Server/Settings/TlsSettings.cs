@@ -71,7 +71,7 @@ internal sealed record TlsSettings
     public bool HasFiles => CertFile.Length > 0 || KeyFile.Length > 0;
 
     /// <summary>Callers must show a certificate. As in etcd, naming a CA is enough to ask for it.</summary>
-    public bool AsksCallers => CertAuth || TrustedCaFile.Length > 0;
+    public bool RequiresClientCertificate => CertAuth || TrustedCaFile.Length > 0;
 }
 
 /// <summary>Versions and cipher suites by the names that etcd has for them.</summary>

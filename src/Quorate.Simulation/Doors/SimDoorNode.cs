@@ -203,7 +203,7 @@ internal class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : Door
     {
         if (level.Kind != ReadKind.Linearizable)
         {
-            NearRead near = node.ReadNear(shard, level);
+            LocalRead near = node.ReadLocal(shard, level);
             if (near.View is not null || level.Kind == ReadKind.Local)
             {
                 return new(new ReadResult(near.View is null ? RequestOutcome.NoShard : RequestOutcome.Done, near.View) { Served = near.Served });

@@ -69,7 +69,7 @@ internal sealed class SimNodeClient : INodeClient
         if (level.Kind != ReadKind.Linearizable)
         {
             DemandInside();
-            NearRead near = _node.ReadNear(shard, level);
+            LocalRead near = _node.ReadLocal(shard, level);
             if (near.View is not null || level.Kind == ReadKind.Local)
             {
                 return new(new ReadResult(near.View is null ? RequestOutcome.NoShard : RequestOutcome.Done, near.View) { Served = near.Served });
@@ -86,7 +86,7 @@ internal sealed class SimNodeClient : INodeClient
     /// <inheritdoc/>
     public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to)
     {
-        if (to == Node && !_cluster.Options.SpreadsLeaders) { return new(true); } // The recorded seeds pin nothing.
+        if (to == Node && !_cluster.Options.BalancesLeaders) { return new(true); } // The recorded seeds pin nothing.
         SimEtcdCall call = Enter();
         var request = new SimHandOver(this, call) { Shard = shard, To = to };
         Hop(call, core => core.HandOver(request));

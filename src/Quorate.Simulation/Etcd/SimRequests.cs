@@ -65,7 +65,7 @@ internal sealed class SimProposal(SimNodeClient client, SimEtcdCall call, int le
         client.Resume(call, () => Answer.End(result));
     }
 
-    public override bool TryGoOn(in CommandIdentity identity, bool wasSent)
+    public override bool TryHandOff(in CommandIdentity identity, bool wasSent)
     {
         if (client.GoesOn is not { } goesOn) { return false; }
         var command = new OrphanedProposal(Shard, identity, wasSent, Command);

@@ -24,7 +24,7 @@ public sealed record AutomaticSplits : SimFault
             foreach (Keyspace keyspace in cluster.LeaderOf(ShardId.Cluster)?.Core?.Keyspaces.All ?? [])
             {
                 if (keyspace.WantedShards > 0) { continue; }
-                bool isWanted = keyspace.IsSpread && keyspace.Groups.Length < MaxShards;
+                bool isWanted = keyspace.IsSharded && keyspace.Groups.Length < MaxShards;
                 if (isWanted == keyspace.AutoSplit.IsOn && keyspace.AutoSplit != SplitPolicy.Standard) { continue; }
                 var change = new KvCommand.KeyspaceAutoSplit(keyspace.Name, isWanted)
                 {

@@ -17,7 +17,7 @@ public sealed record GroupSplits : SimFault
 
     internal override void Start(SimCluster cluster, Prng random, long end) => Every(cluster, random, Interval, end, () =>
     {
-        Keyspace[] spread = [.. cluster.LeaderOf(ShardId.Cluster)?.Core?.Keyspaces.All.Where(static keyspace => keyspace.IsSpread && keyspace.Groups.Length < MostGroups) ?? []];
+        Keyspace[] spread = [.. cluster.LeaderOf(ShardId.Cluster)?.Core?.Keyspaces.All.Where(static keyspace => keyspace.IsSharded && keyspace.Groups.Length < MostGroups) ?? []];
         if (spread.Length == 0) { return; }
         Keyspace keyspace = spread[random.Below(spread.Length)];
         KeyspaceGroup group = keyspace.Groups[random.Below(keyspace.Groups.Length)];
@@ -27,7 +27,7 @@ public sealed record GroupSplits : SimFault
 
     internal override void Finish(SimCluster cluster)
     {
-        foreach (Keyspace keyspace in cluster.LeaderOf(ShardId.Cluster)!.Core!.Keyspaces.All.Where(static keyspace => keyspace.IsSpread))
+        foreach (Keyspace keyspace in cluster.LeaderOf(ShardId.Cluster)!.Core!.Keyspaces.All.Where(static keyspace => keyspace.IsSharded))
         {
             int next = 0;
             foreach ((ShardId shard, SlotRange slots) in keyspace.Groups)

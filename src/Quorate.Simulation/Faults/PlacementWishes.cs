@@ -75,7 +75,7 @@ public sealed record PlacementWishes : SimFault
             bool HasLabel(NodeId node) => cluster.Options.LabelsOf(node).Satisfies(group.Shard.Label);
         }
 
-        if (report.Limits.SpreadsLeaders && report.Keyspaces.All.All(static keyspace => keyspace.HasOneShard))
+        if (report.Limits.BalancesLeaders && report.Keyspaces.All.All(static keyspace => keyspace.HasOneShard))
         {
             LeaderInvariant.Check(cluster);
         }

@@ -51,7 +51,7 @@ internal static class LeaderInvariant
     }
 
     /// <summary>True if the planner knows the real leaders, and no wait keeps it from a transfer.</summary>
-    public static bool IsPlanFinal(SimCluster cluster, PlacementReport report) => !report.Limits.SpreadsLeaders
+    public static bool IsPlanFinal(SimCluster cluster, PlacementReport report) => !report.Limits.BalancesLeaders
         || (report.Resting.Count == 0 && report.Nodes.Where(static member => member.IsHeard).All(member =>
             member is { Mode: not MemberMode.Maintenance, Load: { } load } && load.Shards.All(held =>
                 !held.IsUnready && held.IsLeader == (cluster.LeaderOf(held.Shard)?.Id == member.Node))));

@@ -28,7 +28,7 @@ public static class SimRun
         bool isWindows = plan.Options.WindowsFiles || (plan.Seed >= 1_000_000 && plan.Seed % 8 == 7);
         int maxLoops = Math.Max(plan.Options.MaxLoops, plan.Seed >= 1_000_000 ? LoopScenario.MaxLoops : 1);
         SimOptions options = plan.Options with { WindowsFiles = isWindows, MaxLoops = maxLoops };
-        if (plan.Seed >= 100_000_000) { options = options with { SpreadsLeaders = true }; }
+        if (plan.Seed >= 100_000_000) { options = options with { BalancesLeaders = true }; }
         using var cluster = SimCluster.Start(plan.Seed, VerdictCheck.WithMap(plan, options), tracer);
         SimulationException? failure = null;
         int acknowledged = 0;

@@ -23,7 +23,7 @@ internal static class StandbyScenario
         int standbys = plan.Options.Spares + random.Below(3);
         return plan with
         {
-            Options = plan.Options with { Spares = standbys, SpreadsStandby = true },
+            Options = plan.Options with { Spares = standbys, DistributesStandby = true },
             Faults = plan.Faults is [QuorumLoss loss]
                 ? [loss with
                 {

@@ -202,7 +202,7 @@ internal sealed record BankWorkload : TransactionWorkload, ISimLedger
 
             // Plain appends meet the offsets that the transfer reserves.
             Keyspace map = session.Cluster.Created.Find(Events!)!;
-            if (!map.IsSpread) { map = session.Cluster.LeaderOf(map.Shard)?.Core?.Keyspaces.Find(map.Shard) ?? map; }
+            if (!map.IsSharded) { map = session.Cluster.LeaderOf(map.Shard)?.Core?.Keyspaces.Find(map.Shard) ?? map; }
             ShardId[] shards = [.. map.Shards];
             ShardId shard = shards[session.Random.Below(shards.Length)];
             session.Cluster.After(

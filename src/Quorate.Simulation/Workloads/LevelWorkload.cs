@@ -185,7 +185,7 @@ public sealed record LevelWorkload : SimWorkload
         {
             if (level.Kind != ReadKind.Linearizable)
             {
-                NearRead near = core.ReadNear(shard, level, thread);
+                LocalRead near = core.ReadLocal(shard, level, thread);
                 if (near.IsAging) { node.Later(100, () => node.Do(later => later.Renew(shard))); }
                 if (near.View is { } view)
                 {
@@ -242,9 +242,9 @@ public sealed record LevelWorkload : SimWorkload
             ReadKind.BoundedEntries => times.Before(cluster.Now - 1_000_000) is var known && known > (ulong)served.Behind ? known - (ulong)served.Behind : 0,
             _ => 0,
         };
-        bool isEnough = served.Kind == ReadKind.Linearizable || (served.Kind == level.Kind && served.Behind <= level.Most);
-        cluster.Trace(node.Index, "read", applied, $"{level.Kind} {level.Most} of {shard}: {served.Kind} {served.Behind}, entry {applied}");
-        cluster.Demand(isEnough, SimCheck.Histories, $"a read of member {node.Index + 1} at {level.Kind} {level.Most} was given {served.Kind} {served.Behind}");
+        bool isEnough = served.Kind == ReadKind.Linearizable || (served.Kind == level.Kind && served.Behind <= level.MaxStaleness);
+        cluster.Trace(node.Index, "read", applied, $"{level.Kind} {level.MaxStaleness} of {shard}: {served.Kind} {served.Behind}, entry {applied}");
+        cluster.Demand(isEnough, SimCheck.Histories, $"a read of member {node.Index + 1} at {level.Kind} {level.MaxStaleness} was given {served.Kind} {served.Behind}");
         cluster.Demand(
             applied >= least, SimCheck.Histories,
             $"member {node.Index + 1} says {served.Kind} {served.Behind} of a view of {shard} at entry {applied}, which must have entry {least}");

@@ -153,7 +153,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         {
             if (_books.Grow(growth, store) is { } split) { BeginSplit(split.Shard, split.Slot, at, store); }
         }
-        else if (Keyspaces.Find(growth.Keyspace) is { IsSpread: true } keyspace)
+        else if (Keyspaces.Find(growth.Keyspace) is { IsSharded: true } keyspace)
         {
             _placements.PlaceEverywhere(keyspace.Shard, store);
         }

@@ -21,7 +21,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     private const byte CounterKind = 0x0F;
     private const byte RecordKind = 0x10;
     private const byte Format = 1;
-    private const byte SpreadFormat = 2;
+    private const byte ShardedFormat = 2;
     private const byte SplitFormat = 3;
     private const byte RestoredFormat = 4;
     private const byte VolumesFormat = 5;
@@ -176,7 +176,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
         if (level < FeatureLevel.AutomaticSplits) { return KvRefusal.Malformed; }
         if (refusal != KvRefusal.None) { return refusal; }
         SplitPolicy policy = change.AppliedTo(changed!.AutoSplit);
-        if (!MayHave(policy, changed.IsSpread || changed.WantedShards > 0, level)) { return KvRefusal.Malformed; }
+        if (!MayHave(policy, changed.IsSharded || changed.WantedShards > 0, level)) { return KvRefusal.Malformed; }
         Change(changed with { AutoSplit = policy }, store);
         return KvRefusal.None;
     }
@@ -196,7 +196,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
         int present = found.AllShards.Count();
         int wanted = Math.Max(grow.Shards, present);
         if (List.ShardCount + wanted - present > KeyspaceRules.MaxKeyspaces) { return KvRefusal.TooManyKeyspaces; }
-        SplitPolicy policy = found is { IsSpread: false, WantedShards: 0 } ? SplitPolicy.Standard : found.AutoSplit;
+        SplitPolicy policy = found is { IsSharded: false, WantedShards: 0 } ? SplitPolicy.Standard : found.AutoSplit;
         if (wanted == found.Shards.Count()) { EndGrowth(found, store); }
         else { Change(found with { WantedShards = wanted, AutoSplit = policy }, store); }
         return KvRefusal.None;
@@ -206,7 +206,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     public (ShardId Shard, int Slot)? Grow(PlacementChange.Growth growth, IStoreWriter store)
     {
         if (List.Find(growth.Keyspace) is not { WantedShards: > 0, Splitting: null } keyspace) { return null; }
-        if (!keyspace.IsSpread)
+        if (!keyspace.IsSharded)
         {
             keyspace = keyspace with { ConvertedPercent = growth.Percent, GivenUpBeforeSharding = growth.GivenUp };
             Change(keyspace, store);
@@ -267,12 +267,12 @@ internal sealed class KeyspaceBook(Catalog catalog)
         begun = null;
         var parent = new ShardId(split.Shard);
         Keyspace? keyspace = List.Find(parent);
-        if (keyspace is not ({ IsSpread: true } or { WantedShards: > 0 })) { return KvRefusal.ShardNotFound; }
+        if (keyspace is not ({ IsSharded: true } or { WantedShards: > 0 })) { return KvRefusal.ShardNotFound; }
         if (keyspace.IsRestoring) { return KvRefusal.Restoring; }
         SlotRange slots = keyspace.SlotsOf(parent);
         int slot = split.Slot > 0 ? split.Slot : (slots.First + slots.Last + 1) / 2;
         if (keyspace.Splitting is not null || voters.IsEmpty) { return KvRefusal.ShardBusy; }
-        if (!keyspace.IsSpread)
+        if (!keyspace.IsSharded)
         {
             (slots, slot) = (SlotRange.Part(0, 1), NextSplit(keyspace)!.Value.Slot);
             if (keyspace.ConvertedPercent < 100) { return KvRefusal.ShardBusy; }
@@ -331,7 +331,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
 
     private void EndGrowth(Keyspace keyspace, IStoreWriter store)
     {
-        SplitPolicy policy = keyspace.IsSpread ? keyspace.AutoSplit : default;
+        SplitPolicy policy = keyspace.IsSharded ? keyspace.AutoSplit : default;
         Change(keyspace with { WantedShards = 0, ConvertedPercent = 0, AutoSplit = policy }, store);
     }
 
@@ -408,13 +408,13 @@ internal sealed class KeyspaceBook(Catalog catalog)
             : !keyspace.Volumes.IsEmpty || !keyspace.Erasure.IsNone ? VolumesFormat
             : keyspace.Restore is not null ? RestoredFormat
             : !keyspace.Splits.IsEmpty ? SplitFormat
-            : keyspace.IsSpread ? SpreadFormat : Format;
+            : keyspace.IsSharded ? ShardedFormat : Format;
         value.U8(format);
         value.VarUInt(keyspace.Shard.Value);
         value.VarUInt((ulong)keyspace.Machine);
         value.VarUInt((ulong)keyspace.QuotaBytes);
         WriteVoters(value, keyspace.Voters);
-        if (format >= SpreadFormat) { value.VarUInt((ulong)keyspace.Groups.Length); }
+        if (format >= ShardedFormat) { value.VarUInt((ulong)keyspace.Groups.Length); }
         foreach ((ShardId shard, SlotRange slots) in keyspace.Groups)
         {
             value.VarUInt(shard.Value);
@@ -480,7 +480,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
         int machine = reader.Count(int.MaxValue);
         long quota = (long)reader.VarUInt();
         ImmutableArray<ReplicaPlace> voters = ReadVoters(ref reader);
-        int groupCount = format >= SpreadFormat ? reader.Count(reader.Remaining / 3) : 0;
+        int groupCount = format >= ShardedFormat ? reader.Count(reader.Remaining / 3) : 0;
         ImmutableArray<KeyspaceGroup>.Builder groups = ImmutableArray.CreateBuilder<KeyspaceGroup>(groupCount);
         for (int i = 0; i < groupCount; i++) { groups.Add(new(new(reader.VarUInt()), new(reader.Count(SlotRange.Count), reader.Count(SlotRange.Count)))); }
         int splitCount = format >= SplitFormat ? reader.Count(reader.Remaining / 6) : 0;

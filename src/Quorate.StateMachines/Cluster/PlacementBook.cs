@@ -22,7 +22,7 @@ internal sealed class PlacementBook
     private const byte Format = 1;
     private const byte FormatWithCopies = 2;
     private const byte FormatWithLabel = 3;
-    private const byte FormatWithSpreadStandby = 2;
+    private const byte FormatWithDistributedStandby = 2;
 
     // Nodes of simulated clusters have small numbers, and not all that have left are on record.
     private const ulong FirstReplica = 1UL << 32;
@@ -49,10 +49,10 @@ internal sealed class PlacementBook
         _next = reader.VarUInt();
         _cluster = Placement.ReadAll(ref reader);
         Invariant.Holds(
-            reader.AtEnd && format is Format or FormatWithSpreadStandby,
+            reader.AtEnd && format is Format or FormatWithDistributedStandby,
             $"the cluster's placements have {value.Length} bytes, format {format}");
         Table = PlacementTable.Empty.WithNext(new(_next));
-        if (format == FormatWithSpreadStandby) { Table = Table.WithSpreadStandby(); }
+        if (format == FormatWithDistributedStandby) { Table = Table.WithDistributedStandby(); }
         using ICursor cursor = store.OpenCursor([ShardKind], [ShardKind + 1]);
         for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next()) { Table = Table.With(Read(cursor.Key, cursor.Value)); }
         Table = Table.WithTraits(TraitsBook.ReadAll(store)).WithEncryption(EncryptionBook.Read(store));
@@ -71,7 +71,7 @@ internal sealed class PlacementBook
                 Follow(cluster.All, at, store);
                 Assign(StandbyRoles.After(Table!, before, _cluster), keyspaces, at, store);
                 ResizeVolumes(keyspaces.All.Concat(keyspaces.Restoring), store);
-                if (Table!.SpreadsStandby) { FillStandbys(Table.All, keyspaces, at, store); }
+                if (Table!.DistributesStandby) { FillStandbys(Table.All, keyspaces, at, store); }
                 break;
             case PlacementChange.Place place when Table?.Find(place.Shard) is { } shard && MayChange(shard, place):
                 ImmutableArray<Placement> wanted = With(shard.Wanted, place.Node, place.Part, store);
@@ -103,7 +103,7 @@ internal sealed class PlacementBook
                 // Whoever leads the group later knows what is wanted, too: it does not take back who is dropped here. Placements.md.
                 ImmutableArray<Placement> listed = [.. shard.Wanted.Where(placement => placement.Part != ReplicaPart.None || report.Members.Any(member => member.Replica == placement.Replica))];
                 ImmutableArray<Placement> kept = listed.Length < shard.Wanted.Length ? WithCalledBack(listed, report.Members, shard.Copies) : listed;
-                if (!Table.SpreadsStandby) { kept = WithStandbys(shard with { Wanted = kept }, keyspaces, store); }
+                if (!Table.DistributesStandby) { kept = WithStandbys(shard with { Wanted = kept }, keyspaces, store); }
                 Write(shard with { Wanted = kept, WantedAt = kept == listed ? shard.WantedAt : at, Members = report.Members, MembersAt = report.At }, store);
                 break;
             case PlacementChange.Reinstate found when Table?.Find(found.Shard) is { } shard:
@@ -117,8 +117,8 @@ internal sealed class PlacementBook
             case PlacementChange.StandBy learner when Table is not null:
                 Assign(StandbyRoles.Enroll(Table, _cluster, learner.Node), keyspaces, at, store);
                 break;
-            case PlacementChange.SpreadStandby when Table is not null:
-                Table = Table.WithSpreadStandby();
+            case PlacementChange.DistributeStandby when Table is not null:
+                Table = Table.WithDistributedStandby();
                 WriteCluster(store);
                 break;
             case PlacementChange.StandbyMove { Step: var step } when Table?.Find(step.Shard) is { } shard:
@@ -282,7 +282,7 @@ internal sealed class PlacementBook
 
                 string label = own == 0 ? "" : Table.LabelOf(keyspace);
                 Write(new(shard, wanted, at, [], LogIndex.Zero) { Copies = own, Label = label }, store);
-                bool needsIndex = Table.SpreadsStandby && keyspace.RoleOf(shard).KeepsFiles;
+                bool needsIndex = Table.DistributesStandby && keyspace.RoleOf(shard).KeepsFiles;
                 if (needsIndex && Table.Find(keyspace.Shard) is { } index) { FillStandbys([index], after, at, store); }
                 FillStandbys([Table.Find(shard)!], after, at, store);
             }
@@ -389,7 +389,7 @@ internal sealed class PlacementBook
     private void WriteCluster(IStoreWriter store)
     {
         var value = new ByteWriter(64);
-        value.U8(Table!.SpreadsStandby ? FormatWithSpreadStandby : Format);
+        value.U8(Table!.DistributesStandby ? FormatWithDistributedStandby : Format);
         value.VarUInt(_next);
         Placement.WriteAll(value, _cluster);
         store.Put([ClusterKind], value.Written);

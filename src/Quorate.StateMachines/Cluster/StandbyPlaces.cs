@@ -37,7 +37,7 @@ internal static class StandbyPlaces
         var layout = new StandbyLayout(table, keyspaces);
         ShardPlacements shard = table.Find(move.Shard)!;
         IReadOnlyList<NodeId> holders = layout.HoldersOf(move.Shard);
-        return table.SpreadsStandby && shard.WantedAt == move.WantedAt
+        return table.DistributesStandby && shard.WantedAt == move.WantedAt
             && keyspaces.Find(move.Shard)?.Splitting?.Parent != move.Shard
             && (move.From == NodeId.None
                 || (holders.Contains(move.From) && shard.On(move.From) is { Part: ReplicaPart.Learner }))

@@ -450,7 +450,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
         else
         {
             ReadOnlySpan<byte> from = IsUnfinished ? _removal.From : delete.Key.Span;
-            if (_writer.DeleteMany(from, delete.RangeEnd.Span, command.MostAtOnce, out ReadOnlySpan<byte> next))
+            if (_writer.DeleteMany(from, delete.RangeEnd.Span, command.MaxKeysPerStep, out ReadOnlySpan<byte> next))
             {
                 _removal.End(store);
                 _writer.CountDelete();
@@ -473,7 +473,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
         new KvReply.LeaseRevoke(_writer.Revision).Encode(reply);
     }
 
-    private static bool MayTakeSteps(in CommittedCommand command) => command.MostAtOnce < int.MaxValue && command.Level >= FeatureLevel.ApplyLimits;
+    private static bool MayTakeSteps(in CommittedCommand command) => command.MaxKeysPerStep < int.MaxValue && command.Level >= FeatureLevel.ApplyLimits;
 
     private void ApplyRange(KvCommand.Range range, IStoreWriter store, ByteWriter reply)
     {

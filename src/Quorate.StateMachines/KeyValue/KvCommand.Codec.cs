@@ -318,10 +318,10 @@ public abstract partial record KvCommand
                 break;
             case KeyspaceCreate create:
                 bool isEtcd = create.Machine == Catalog.KeyValue.Id; // The first release reads nothing else.
-                bool isSpread = create.Groups != 1;
-                writer.U8((byte)(isSpread ? Kind.KeyspaceCreateSpread : isEtcd ? Kind.KeyspaceCreate : Kind.KeyspaceCreateOfKind));
-                if (isSpread) { writer.VarUInt((ulong)create.Groups); }
-                if (isSpread || !isEtcd) { writer.VarUInt((ulong)create.Machine); }
+                bool isSharded = create.Groups != 1;
+                writer.U8((byte)(isSharded ? Kind.KeyspaceCreateSpread : isEtcd ? Kind.KeyspaceCreate : Kind.KeyspaceCreateOfKind));
+                if (isSharded) { writer.VarUInt((ulong)create.Groups); }
+                if (isSharded || !isEtcd) { writer.VarUInt((ulong)create.Machine); }
                 writer.Text(create.Name);
                 writer.VarInt(create.QuotaBytes);
                 break;

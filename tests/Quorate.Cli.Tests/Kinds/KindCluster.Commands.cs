@@ -34,7 +34,7 @@ internal sealed partial class KindCluster
     {
         foreach ((ShardId shard, string member) in places)
         {
-            string from = Assert.Single(members, one => NodeOf(one).IsToHold(shard) || NodeOf(one).Shows(shard));
+            string from = Assert.Single(members, one => NodeOf(one).IsAssigned(shard) || NodeOf(one).Shows(shard));
             if (from != member) { await RunAsync($"shard move {shard.Value} --from {from} --to {member}"); }
             Assert.Equal([NodeOf(member).Node], NodeOf(members[0]).HoldersOf(shard));
             Assert.Equal(member, from);

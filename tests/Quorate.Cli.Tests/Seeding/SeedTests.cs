@@ -216,7 +216,7 @@ public sealed class SeedTests : IAsyncDisposable
         await server.StopAsync();
 
         server = Start("a", flags);
-        await Eventually.TrueAsync(() => server.Node?.StartObjection == MemberSeed.Objection);
+        await Eventually.TrueAsync(() => server.Node?.NotReadyReason == MemberSeed.Objection);
         await ExpectHealthAsync(HttpStatusCode.ServiceUnavailable);
         await server.Node!.ProposeAsync(ShardId.Cluster, SeedBook.Command(other, [], releases: true), Stop);
         await server.ReadyAsync();

@@ -60,7 +60,7 @@ internal sealed class AnonymousProbe : IAsyncDisposable
 
     private async Task RunAsync(string host, int port, string authority, string request, string refusal)
     {
-        SslClientAuthenticationOptions options = ClientTls.Options(authority, null, null, takesAnyServer: false);
+        SslClientAuthenticationOptions options = ClientTls.Options(authority, null, null, skipsVerification: false);
         options.TargetHost = host;
         while (!_stop.IsCancellationRequested)
         {

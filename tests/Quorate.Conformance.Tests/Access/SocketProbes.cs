@@ -79,7 +79,8 @@ internal static class SocketProbes
     public static IEnumerable<Probe> Peer(int port, string? authority, string? certificate)
     {
         SslClientAuthenticationOptions tls = ClientTls.Options(
-            authority, certificate is null ? null : certificate + ".crt", certificate + ".key", takesAnyServer: false);
+            authority, certificate is null ? null : certificate + ".crt", certificate + ".key",
+            skipsVerification: false);
         tls.TargetHost = "127.0.0.1";
         byte[] report = new ReportQuestion(0, 0, 0, 0).Write();
         IEnumerable<byte[]> questions = certificate is null

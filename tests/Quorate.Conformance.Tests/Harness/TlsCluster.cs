@@ -66,7 +66,7 @@ public sealed class TlsCluster : IDisposable
     }
 
     internal RpcClient Client(ServerProcess server) =>
-        new([new Uri(Url(server))], connectTimeout: TimeSpan.FromMinutes(1), tls: ClientTls.Options(Cert("ca"), Cert("alice"), Key("alice"), takesAnyServer: false));
+        new([new Uri(Url(server))], connectTimeout: TimeSpan.FromMinutes(1), tls: ClientTls.Options(Cert("ca"), Cert("alice"), Key("alice"), skipsVerification: false));
 
     public void Dispose()
     {

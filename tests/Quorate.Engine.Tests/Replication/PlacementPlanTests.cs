@@ -117,7 +117,7 @@ public sealed class PlacementPlanTests
                 [.. new ulong[] { 1, 2 }.Select(node => new NodeFacts(new MemberTraits(new(node), "", 1))
                 {
                     IsVoter = true,
-                    Load = new(0, 0, 0, [.. table.All.Where(shard => shard.On(new(node)) is not null).Select(shard => new HeldShard(shard.Shard, 1_000_000, true) { WritePace = node == 1 ? pace : 0 })]),
+                    Load = new(0, 0, 0, [.. table.All.Where(shard => shard.On(new(node)) is not null).Select(shard => new HeldShard(shard.Shard, 1_000_000, true) { WriteRate = node == 1 ? pace : 0 })]),
                 })],
                 new(),
                 ImmutableHashSet<ShardId>.Empty).Steps;
@@ -178,7 +178,7 @@ public sealed class PlacementPlanTests
     {
         var cluster = new PlannedCluster(5, shards: 10, copies: 0, zones: ["a", "a", "a", "a", "b"]);
         Assert.Empty(cluster.Plan().Steps);
-        Assert.Empty((cluster.Report() with { Limits = new() { SpreadsLeaders = false } }).Plan.Leaders);
+        Assert.Empty((cluster.Report() with { Limits = new() { BalancesLeaders = false } }).Plan.Leaders);
         cluster.Lose(new(1));
         Assert.Empty(cluster.Plan().Steps);
         cluster.Leave(new(2));

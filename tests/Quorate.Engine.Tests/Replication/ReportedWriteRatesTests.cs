@@ -24,6 +24,6 @@ public sealed class ReportedWriteRatesTests
         paces.Forget(29 * 60_000);
         Assert.Equal(0, Told(0, minute: 20));
 
-        long Told(long pace, int minute) => Assert.Single(paces.Kept(new NodeLoad(0, 0, 0, [new(Shard, 1_000, true) { WritePace = pace }]), minute * 60_000L).Shards).WritePace;
+        long Told(long pace, int minute) => Assert.Single(paces.Kept(new NodeLoad(0, 0, 0, [new(Shard, 1_000, true) { WriteRate = pace }]), minute * 60_000L).Shards).WriteRate;
     }
 }

@@ -72,7 +72,7 @@ public sealed class KeyValueCostTests
         }
 
         long before = KvQueries.CurrentRevision(_kv.Writer);
-        _kv.MostAtOnce = 1000;
+        _kv.MaxKeysPerStep = 1000;
         int steps = 0;
         _kv.AfterStep = () =>
         {

@@ -129,9 +129,9 @@ public class KeyValueKeyspaceTests
     {
         KvCommand create = new KvCommand.KeyspaceCreate("a", 5) { Machine = TestKinds.Sharded.Id, Groups = 3 };
         Assert.Equal("015F03030161" + "0A", Hex(create.Encode));
-        _kv.Level = FeatureLevel.SpreadKeyspaces - 1;
+        _kv.Level = FeatureLevel.ShardedKeyspaces - 1;
         Assert.Equal("KeyspaceKind@1", _kv.Do(create));
-        _kv.Level = FeatureLevel.SpreadKeyspaces;
+        _kv.Level = FeatureLevel.ShardedKeyspaces;
         Assert.Equal("KeyspaceKind@1", _kv.Do(new KvCommand.KeyspaceCreate("a", 0) { Groups = 3 }));
         Assert.Equal("TooManyKeyspaces@1", _kv.Do(new KvCommand.KeyspaceCreate("a", 0) { Machine = TestKinds.Sharded.Id, Groups = KeyspaceRules.MaxKeyspaces + 1 }));
         KeyspaceList before = _kv.Machine.Keyspaces;

@@ -32,7 +32,7 @@ public sealed class ProposalOrderTests
         {
             var proposal = new PendingProposal(guard);
             proposal.Begin(ShardId.First, new byte[1], new ProposalBuffers { Order = order }, CancellationToken.None);
-            Assert.True(proposal.TryGoOn(new(7, sequence, LogIndex.Zero), wasSent: sequence < 3));
+            Assert.True(proposal.TryHandOff(new(7, sequence, LogIndex.Zero), wasSent: sequence < 3));
             results.Add(proposal.Task.AsTask());
         }
 

@@ -63,7 +63,7 @@ public sealed class PlacementReportTests
     [Fact]
     public void Loads_are_read_as_they_were_written()
     {
-        var load = new NodeLoad(1000, 300, 7, [new(new(1), 5, true), new(new(300), 1L << 40, false) { WritePace = 1 << 20 }]) { Sent = [new(new(300), new(9), 5, 1L << 40, 1000)] };
+        var load = new NodeLoad(1000, 300, 7, [new(new(1), 5, true), new(new(300), 1L << 40, false) { WriteRate = 1 << 20 }]) { Sent = [new(new(300), new(9), 5, 1L << 40, 1000)] };
         var bytes = new ByteWriter();
         load.Write(bytes);
         NodeLoad read = NodeLoad.Read(bytes.Written)!;
@@ -71,7 +71,7 @@ public sealed class PlacementReportTests
         Assert.Equal(load.Shards, read.Shards);
         Assert.Equal(load.Sent, read.Sent);
         var old = new ByteWriter();
-        (load with { Shards = [.. load.Shards.Select(static held => held with { WritePace = 0 })], Sent = [] }).Write(old);
+        (load with { Shards = [.. load.Shards.Select(static held => held with { WriteRate = 0 })], Sent = [] }).Write(old);
         Assert.Equal(load.Shards.Select(static held => held.Bytes), NodeLoad.Read(old.Written)!.Shards.Select(static held => held.Bytes));
         for (int length = 0; length < bytes.Length; length++) { Assert.Equal(length == old.Length, NodeLoad.Read(bytes.Written[..length]) is not null); }
         Assert.Null(NodeLoad.Read([.. bytes.Written, 0]));

@@ -186,7 +186,7 @@ public sealed class PeerTlsTests : IDisposable
         TlsIdentity Auto(string name)
         {
             CertificateFiles.EnsureSelfSigned(_ours.Where, name, ["10.9.9.9"], 1, DateTimeOffset.UtcNow);
-            return new TlsIdentity { CertificateFile = _ours.CertFile(name), KeyFile = _ours.KeyFile(name), TakesAnyServer = true };
+            return new TlsIdentity { CertificateFile = _ours.CertFile(name), KeyFile = _ours.KeyFile(name), SkipsServerVerification = true };
         }
 
         using PeerEnd two = End(2, Auto("auto2"));

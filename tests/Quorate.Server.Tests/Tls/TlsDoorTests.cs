@@ -121,7 +121,7 @@ public sealed class TlsDoorTests : IAsyncDisposable
         var chain = new TestChain(_ours.Where);
         string authorities = isAlone ? chain.BetweenFile : chain.RootFile;
         (_, IPEndPoint tls) = await Open(o => o with { CertificateFile = chain.LeafFile, KeyFile = chain.LeafKeyFile, TrustedCaFile = authorities });
-        SslClientAuthenticationOptions client = ClientTls.Options(authorities, chain.LeafFile, chain.LeafKeyFile, takesAnyServer: false);
+        SslClientAuthenticationOptions client = ClientTls.Options(authorities, chain.LeafFile, chain.LeafKeyFile, skipsVerification: false);
         using var caller = new RpcClient([new Uri($"https://localhost:{tls.Port}")], Patience, RetryRules.Never, client);
         await caller.CallAsync(Rpcs.Put, EtcdDoor.NewPut("a", "1"), Patience);
     }

@@ -7,11 +7,11 @@ internal static partial class PlantedBugs
     private static ImmutableArray<PlantedBug> InLevels =>
     [
         new("bounded-reads-count-ticks", 0,
-            new Edit("NodeCore.ReadNear", "long now = thread.Milliseconds;", "long now = Now * Config.TickMilliseconds;"),
+            new Edit("NodeCore.ReadLocal", "long now = thread.Milliseconds;", "long now = Now * Config.TickMilliseconds;"),
             new Edit("ShardLoop.Tick", "Milliseconds = milliseconds;", "Milliseconds = Now * Config.TickMilliseconds;")) { Scenario = "levels" },
         new("the-time-is-read-before-the-view-is-opened", 0,
-            new Edit("NodeCore.ReadNear", "IReadView? view = thread.Open(shard);", "long now = thread.Milliseconds;\nIReadView? view = thread.Open(shard);"),
-            new Edit("NodeCore.ReadNear", "long now = thread.Milliseconds;\nbool isGood = false;", "bool isGood = false;")) { Scenario = "levels" },
+            new Edit("NodeCore.ReadLocal", "IReadView? view = thread.Open(shard);", "long now = thread.Milliseconds;\nIReadView? view = thread.Open(shard);"),
+            new Edit("NodeCore.ReadLocal", "long now = thread.Milliseconds;\nbool isGood = false;", "bool isGood = false;")) { Scenario = "levels" },
         new("a-round-counts-from-its-answer", 0, "ReadQueue.TakeReadStates", "round.Index ??= state.Index;",
             "round.Index ??= state.Index;\nround.AskedAt = loop.Milliseconds;") { Scenario = "levels" },
         new("a-tokens-unknown-shard-is-ignored", 0, "SessionToken.TryGetPosition",

@@ -55,7 +55,7 @@ internal static partial class PlantedBugs
             Test = OfTakeover("A_takeover_ends_although_a_survivor_has_never_heard_of_the_holder_that_it_waits_for"),
         },
         new("spread-standby-seals-before-all-rest", 0, "StandbyWatch.Seal",
-            " || (Spreads && own != quiescentStateHash)", "")
+            " || (IsDistributed && own != quiescentStateHash)", "")
         {
             Test = OfTakeover("No_standby_member_seals_while_another_may_have_the_step_that_it_waits_for"),
         },

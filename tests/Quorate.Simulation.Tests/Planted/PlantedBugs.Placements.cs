@@ -21,12 +21,12 @@ internal static partial class PlantedBugs
             "int spare = now.Voters.Length + promoted.Length - (isHeld ? now.Voters.Length : Math.Min(now.Voters.Length, voters.Length));", "int spare = isHeld ? promoted.Length : now.Voters.Length - 1;") { Scenario = "planner" },
         new("a-member-is-removed-that-a-shard-needs", 0, "RemovalRules.Needing",
             "return 2 * others.Count(heard.Contains) > others.Length;", "return others.Length >= 0;") { Scenario = "planner", Seeds = 200 },
-        new("leaders-of-shards-on-all-members-stay", 0, "LeaderSpread.MayMove",
+        new("leaders-of-shards-on-all-members-stay", 0, "LeaderBalancer.MayMove",
             "shard.Shard != ShardId.First", "shard.Shard != ShardId.First && shard.Copies > 0")
         { Scenario = "planner" },
-        new("leaders-move-without-a-gain", 0, "LeaderSpread.ImprovesBalance", "gain) > 0;", "gain) >= 0;")
+        new("leaders-move-without-a-gain", 0, "LeaderBalancer.ImprovesBalance", "gain) > 0;", "gain) >= 0;")
         { Scenario = "planner" },
-        new("leaders-ignore-regions", 0, "LeaderSpread.Preferred", "one.IsIn(region)", "true")
+        new("leaders-ignore-regions", 0, "LeaderBalancer.Preferred", "one.IsIn(region)", "true")
         { Scenario = "planner" },
         new("transfer-of-an-operator-is-undone", 0, "HandOverQueue.Add",
             "raft.PinLeadership(target);", "raft.TransferLeadership(target);") { Scenario = "planner" },

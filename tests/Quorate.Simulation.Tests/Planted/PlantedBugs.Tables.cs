@@ -53,7 +53,7 @@ internal static partial class PlantedBugs
                 DynamoDbTests, FirstSplitTests + "An_earlier_token_keeps_its_reply_and_no_new_one_is_stored",
                 "few runs repeat a transaction within the first shard through a new map, and then through an old one"),
         },
-        new("tables-the-first-split-starts-no-outbox-job", 0, "TableService.JobsOf", "!map.HasSites", "map.IsSpread"),
+        new("tables-the-first-split-starts-no-outbox-job", 0, "TableService.JobsOf", "!map.HasSites", "map.IsSharded"),
         new("tables-an-old-map-activates-a-table-at-once", 0, "Catalogue.HasCopies", "state.Head.IsSharded", "false")
         {
             Test = new(
@@ -91,7 +91,7 @@ internal static partial class PlantedBugs
                 "a write must pass a member that still knows the table, and reach the new shard before the copy"),
         },
         new("tables-an-old-map-hides-a-stream-shard", 0, "TableStream.ReadOwnHeadsAsync",
-            "_map.HasSites", "!_map.IsSpread")
+            "_map.HasSites", "!_map.IsSharded")
         {
             Test = new(
                 ServerTests, TableConversionTests + "A_member_with_an_old_map_lists_both_children_of_a_stream_shard",

@@ -42,7 +42,7 @@ internal sealed class SimStartingMember(SimCluster cluster, SimNode node, Prng r
     public List<string> Warnings { get; } = [];
 
     /// <summary>What its health checks report.</summary>
-    public string? StartObjection { get; private set; } = Readiness.CatchingUp;
+    public string? NotReadyReason { get; private set; } = Readiness.CatchingUp;
 
     public ClusterId Cluster => _door.Cluster;
 
@@ -116,7 +116,7 @@ internal sealed class SimStartingMember(SimCluster cluster, SimNode node, Prng r
         keyspace.Machine != KafkaKind.Machine.Id
         || new KafkaDoorKind().IsAdvertised(KafkaDoorKind.Scheme, view, Node, [(Host, _life)]);
 
-    public void SetObjection(string? objection) => StartObjection = objection;
+    public void SetObjection(string? objection) => NotReadyReason = objection;
 
     public void Write(LogSeverity severity, string name, params ReadOnlySpan<LogField> fields) =>
         Warnings.Add($"{name}: {string.Join(", ", fields.ToArray().Select(static field => field.Value))}");
@@ -128,7 +128,7 @@ internal sealed class SimStartingMember(SimCluster cluster, SimNode node, Prng r
 
     public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => Core.Map.HoldersOf(shard);
 
-    public bool IsToHold(ShardId shard) => Core.Map.Wants(Node, shard);
+    public bool IsAssigned(ShardId shard) => Core.Map.Wants(Node, shard);
 
     public ValueTask<PlacementReport?> PlacementsAsync() => new(Core.Placements());
 

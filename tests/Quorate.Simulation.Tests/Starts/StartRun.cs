@@ -115,7 +115,7 @@ internal sealed class StartRun(SimCluster cluster)
         cluster.RunUntil(c => c.Now >= until || !Waiting().Any(), within + TimeSpan.FromSeconds(1));
         foreach (SimNode node in Waiting())
         {
-            string state = _members[node.Index]?.StartObjection ?? "its first requests have no answer";
+            string state = _members[node.Index]?.NotReadyReason ?? "its first requests have no answer";
             cluster.Demand(false, SimCheck.Liveness, $"node {node.Index + 1} after {within}: {state}\n{Shards(node)}");
         }
 

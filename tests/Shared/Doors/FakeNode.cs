@@ -174,7 +174,7 @@ internal sealed class FakeNode : INodeClient
 
     public PlacementTable? PlacementMap { get; set; }
 
-    public bool IsToHold(ShardId shard) => Map.Wants(Node, shard);
+    public bool IsAssigned(ShardId shard) => Map.Wants(Node, shard);
 
     /// <summary>Tells where copies are, each time that is asked. Default: nothing is placed.</summary>
     public Func<PlacementReport>? Placements { get; set; }

@@ -46,7 +46,7 @@ internal sealed class KeyValueHarness
     public bool IsAwaited { get; set; } = true;
 
     /// <summary>Keys that a command may write in one step.</summary>
-    public int MostAtOnce { get; set; } = int.MaxValue;
+    public int MaxKeysPerStep { get; set; } = int.MaxValue;
 
     /// <summary>Called after each step of a command that is not the last.</summary>
     public Action AfterStep { get; set; } = static () => { };
@@ -125,7 +125,7 @@ internal sealed class KeyValueHarness
         while (true)
         {
             Machine.Apply(
-                new CommittedCommand(_index, HybridTime.FromUnixMilliseconds(1), payload, Clock, Voters) { Level = Level, IsAwaited = IsAwaited, MostAtOnce = MostAtOnce },
+                new CommittedCommand(_index, HybridTime.FromUnixMilliseconds(1), payload, Clock, Voters) { Level = Level, IsAwaited = IsAwaited, MaxKeysPerStep = MaxKeysPerStep },
                 Writer, reply);
             Machine.Finish(Writer);
             if (!Machine.IsUnfinished) { return reply.ToArray(); }

@@ -57,13 +57,13 @@ internal sealed class TestAuthority : IDisposable
         CertificateFile = CertFile(name),
         KeyFile = KeyFile(name),
         TrustedCaFile = CaFile,
-        AsksCallers = true,
+        RequiresClientCertificate = true,
         NamesUsers = true,
     };
 
     /// <summary>A client that trusts this authority and shows a pair of another, or of this one.</summary>
     public SslClientAuthenticationOptions Client(string? name, TestAuthority? other = null) => ClientTls.Options(
-        CaFile, name is null ? null : (other ?? this).CertFile(name), name is null ? null : (other ?? this).KeyFile(name), takesAnyServer: false);
+        CaFile, name is null ? null : (other ?? this).CertFile(name), name is null ? null : (other ?? this).KeyFile(name), skipsVerification: false);
 
     public void Dispose() => _directory.Delete(recursive: true);
 }

@@ -37,7 +37,7 @@ internal sealed class TableService(TableOptions options)
         IEnumerable<Keyspace> shown = options.Node.Keyspaces.All
             .Where(map => map.Machine == DynamoDbKind.Machine.Id && (name ?? map.Name) == map.Name);
         SiteMetrics.Write(page, shown.Where(static map => map.HasSites).Select(map => KeyspaceOf(map.Name)));
-        OutboxMetrics.Write(page, [.. shown.Where(static map => map.IsSpread).Select(map => KeyspaceOf(map.Name))]);
+        OutboxMetrics.Write(page, [.. shown.Where(static map => map.IsSharded).Select(map => KeyspaceOf(map.Name))]);
     }
 
     /// <summary>Lists the background tasks, which run until the token is cancelled.</summary>

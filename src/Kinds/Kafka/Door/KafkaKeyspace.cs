@@ -52,7 +52,7 @@ internal sealed class KafkaKeyspace(
     public QuietGroups? Quiet { get; init; }
 
     /// <summary>The keyspace with its shards; null if it has only one, or does not exist.</summary>
-    public Keyspace? Sharded => Lookup(out _) is { IsSpread: true } keyspace ? keyspace : null;
+    public Keyspace? Sharded => Lookup(out _) is { IsSharded: true } keyspace ? keyspace : null;
 
     /// <summary>True if this member's map has standby members. The cluster then has their feature level.</summary>
     public bool HasStandbyMembers => Node.PlacementMap?.StandbyMembers.Any() == true;

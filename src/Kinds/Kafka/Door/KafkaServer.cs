@@ -118,7 +118,7 @@ internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<K
     // Any member may lead a shard, even of a keyspace for which it has no port.
     private IEnumerable<ShardId> FirstShards(KeyspaceList list)
     {
-        Keyspace[] sharded = [.. list.All.Where(static map => map.IsSpread && map.Machine == KafkaKind.Machine.Id)];
+        Keyspace[] sharded = [.. list.All.Where(static map => map.IsSharded && map.Machine == KafkaKind.Machine.Id)];
 
         // The compactor and the metrics see only the keyspaces that are open.
         foreach (Keyspace map in sharded) { KeyspaceOf(map.Name); }

@@ -19,7 +19,7 @@ internal sealed class SimKafkaDoor
     public SimKafkaDoor(SimCluster cluster, ShardId shard)
     {
         Cluster = cluster;
-        IsSharded = cluster.Options.KeyspaceGroups > 1 || cluster.Created.Find(shard) is { IsSpread: true };
+        IsSharded = cluster.Options.KeyspaceGroups > 1 || cluster.Created.Find(shard) is { IsSharded: true };
         MayBeSharded = IsSharded || cluster.Seed >= ConversionPlans.FirstSeed;
         Prng random = cluster.StreamFor($"kafka {shard}");
         Servers = [.. cluster.Nodes.Select(node => new SimKafkaServer(cluster, node, shard, random.Split((ulong)node.Index), this))];
@@ -65,8 +65,8 @@ internal sealed class SimKafkaServer(SimCluster cluster, SimNode node, ShardId s
     {
         if (TryOpen() is not { } door) { return; }
         Keyspace? map = door.Keyspaces.Find(_keyspace!.Name);
-        doors.IsSharded |= map is { IsSpread: true } or { WantedShards: > 0 };
-        if (map is { IsSpread: false, WantedShards: > 0 } && door.HeldMap is null && !cluster.IsHealed
+        doors.IsSharded |= map is { IsSharded: true } or { WantedShards: > 0 };
+        if (map is { IsSharded: false, WantedShards: > 0 } && door.HeldMap is null && !cluster.IsHealed
             && random.Chance(1, 8))
         {
             door.HeldMap = door.Keyspaces;

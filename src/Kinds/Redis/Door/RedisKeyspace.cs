@@ -418,13 +418,13 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     {
         bool areOthers = _sharded is { } before
             ? before.Groups != keyspace.Groups
-            : keyspace.IsSpread && keyspace.Shard == _attached;
+            : keyspace.IsSharded && keyspace.Shard == _attached;
         foreach (ShardId shard in keyspace.AllShards) { _listeners.Attach(shard, this); }
         lock (_attaching)
         {
             // The door may learn of the first split before the map does, and sessions rely on it from then on.
-            if (!keyspace.IsSpread && _sharded?.Shard == keyspace.Shard) { return; }
-            _sharded = keyspace.IsSpread ? keyspace : null;
+            if (!keyspace.IsSharded && _sharded?.Shard == keyspace.Shard) { return; }
+            _sharded = keyspace.IsSharded ? keyspace : null;
         }
 
         if (!areOthers) { return; }

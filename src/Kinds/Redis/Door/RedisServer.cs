@@ -185,7 +185,7 @@ internal sealed class RedisServer(RedisServerOptions options)
             // The leader of a shard relays its messages, even if it has no port for the keyspace.
             foreach (Keyspace known in _options.Node.Keyspaces.All)
             {
-                if (known.IsSpread && known.Machine == RedisKind.Machine.Id) { KeyspaceOf(known.Name); }
+                if (known.IsSharded && known.Machine == RedisKind.Machine.Id) { KeyspaceOf(known.Name); }
             }
 
             foreach (RedisKeyspace keyspace in Keyspaces)

@@ -194,7 +194,7 @@ internal sealed class CommandRunner(Dataset data, ulong seed, ScriptHost? script
             return;
         }
 
-        if (data.Head.IsSpread && SlotObjection(words, spec) is { } objection)
+        if (data.Head.IsSharded && SlotObjection(words, spec) is { } objection)
         {
             reply.Error(objection);
             return;

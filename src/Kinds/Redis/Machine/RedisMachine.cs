@@ -468,7 +468,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     {
         Dataset data = runner.Data;
         bool isTransaction = runner.Context == CommandContext.Transaction;
-        if (isTransaction && data.Head.IsSpread && SlotObjection(data, payload, reader) is { } objection)
+        if (isTransaction && data.Head.IsSharded && SlotObjection(data, payload, reader) is { } objection)
         {
             replies.Error(objection);
             return null;
@@ -682,7 +682,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             History = HistoryEpoch.Read(store),
             Cache = _cache,
             Listener = _outbox,
-            Deletions = _head.IsSpread ? listener : null,
+            Deletions = _head.IsSharded ? listener : null,
             IsHeadChanged = isHeadChanged,
             UsedSlots = _data?.UsedSlots ?? 0,
             Watches = new WatchBook(store),

@@ -92,7 +92,7 @@ internal sealed class SimRedisServer(SimRedisDoor doors, SimNode node, ShardId s
         _ =>
         {
             KeyspaceList? map = doors.HasLateMaps && !doors.Cluster.IsHealed ? Node.Core?.Keyspaces : null;
-            door.HeldMap = map?.Find(keyspace.Name) is { IsSpread: false } ? map : null;
+            door.HeldMap = map?.Find(keyspace.Name) is { IsSharded: false } ? map : null;
             keyspace.LookForLeft();
             keyspace.RenewLeases();
             KeepLooking(door, keyspace);

@@ -267,7 +267,7 @@ internal sealed class RedisDestination(IReadOnlyList<RedisServer> servers, Actio
 
         public void Clear()
         {
-            Bytes.Clear(mostKept: 4 * WantedBytes);
+            Bytes.Clear(maxKept: 4 * WantedBytes);
             (_database, Count) = (-1, 0);
         }
 

@@ -62,7 +62,7 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
     public void Skip() => _mustReplace = true;
 
     // Frees the buffer. No job may be using the writer.
-    public void Rest() => _buffer.Clear(mostKept: 256);
+    public void Rest() => _buffer.Clear(maxKept: 256);
 
     // Writes the first manifest of a directory whose files are already durable.
     public static void WriteFirst(IFileSystem files, string directory, ulong generation, ManifestEdit whole)

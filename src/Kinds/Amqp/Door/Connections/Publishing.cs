@@ -176,7 +176,7 @@ internal sealed class Publishing(Session session)
         };
         if (channel.Transaction is { } transaction) { transaction.Publish(step, message); }
         else { session.Batches.Add(step).Publish(message); }
-        content.Bytes.Clear(mostKept: Frame.MinBytes);
+        content.Bytes.Clear(maxKept: Frame.MinBytes);
         (_spare, channel.Content) = (content, null);
     }
 }

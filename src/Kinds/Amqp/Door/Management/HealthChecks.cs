@@ -21,7 +21,7 @@ internal sealed class HealthChecks(QueueKeyspace keyspace, AdminCall call)
     /// <summary>Runs the check with this path below <c>health/checks</c>.</summary>
     public async ValueTask RunAsync(string[] check)
     {
-        if (call.Node.StartObjection is { } starting) { throw new ManagementException(503, starting); }
+        if (call.Node.NotReadyReason is { } starting) { throw new ManagementException(503, starting); }
         JsonObject? failure = check switch
         {
             ["alarms"] => LocalAlarms() ?? await TryWriteAsync().ConfigureAwait(false),

@@ -42,7 +42,7 @@ internal sealed class IndexDelivery(TableKeyspace keyspace)
     /// <summary>Waits for the changes that committed writes have put into outboxes. It never throws.</summary>
     public async ValueTask AwaitAsync(TableCall call, IEnumerable<TableWrite> writes)
     {
-        if (keyspace.Current is not { IsSpread: true } map) { return; }
+        if (keyspace.Current is not { IsSharded: true } map) { return; }
         ShardId[] shards = [.. writes.Select(write => map.ShardOf(write.Slot)).Distinct()];
         if (shards.Length == 0) { return; }
         await call.LeaveThread();

@@ -15,7 +15,7 @@ internal sealed class OutboxJob(TableKeyspace keyspace) : IShardJob
     private readonly TableShards _shards = keyspace.Shards;
 
     /// <inheritdoc/>
-    public bool IsDue(ShardStatus status) => keyspace.Current is { IsSpread: true };
+    public bool IsDue(ShardStatus status) => keyspace.Current is { IsSharded: true };
 
     /// <inheritdoc/>
     public async Task<bool> RunAsync(Keyspace map, ShardId shard, CancellationToken stop)

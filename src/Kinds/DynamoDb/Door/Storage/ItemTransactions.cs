@@ -38,7 +38,7 @@ internal static class ItemTransactions
     {
         Invocation? invocation = InvocationOf(call, writes, token);
         Keyspace map = call.Keyspace.Require();
-        if (!map.IsSpread || await PrecedesSplitAsync(call, map, invocation).ConfigureAwait(false))
+        if (!map.IsSharded || await PrecedesSplitAsync(call, map, invocation).ConfigureAwait(false))
         {
             var command = new TransactItems([.. writes.Select(static write => write.Write)], invocation);
             if (await ProposeAsync(call, map.Shard, command).ConfigureAwait(false) is { } reply) { return reply; }

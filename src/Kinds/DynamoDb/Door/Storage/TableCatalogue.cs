@@ -61,7 +61,7 @@ internal sealed class TableCatalogue(TableKeyspace keyspace)
         if (map.HasSites) { return; }
         RequestOutcome outcome = await RefreshAsync(map, isOptional: true).ConfigureAwait(false);
         if (outcome != RequestOutcome.Done) { throw DynamoDbException.OfRead(outcome); }
-        if (keyspace.Node.StartObjection is { } reason) { throw DynamoDbException.Of(RequestOutcome.NoShard, reason); }
+        if (keyspace.Node.NotReadyReason is { } reason) { throw DynamoDbException.Of(RequestOutcome.NoShard, reason); }
     }
 
     /// <inheritdoc cref="ITableStore.ChangeTableAsync"/>
@@ -76,7 +76,7 @@ internal sealed class TableCatalogue(TableKeyspace keyspace)
             return new(ReplyStatus.TableExists) { Table = existing };
         }
 
-        bool isCopied = map.IsSpread || map.HasSites;
+        bool isCopied = map.IsSharded || map.HasSites;
         var copier = new CatalogueCopier(keyspace, map);
         if (isCopied && !await copier.ResyncAsync(keyspace.Node.GivenUpMembers.Count, call.Gone).ConfigureAwait(false))
         {

@@ -55,7 +55,7 @@ internal sealed class TableSizes(TableKeyspace keyspace)
         return known.Size;
 
         Tally TallyOf(ShardId shard) =>
-            new(shard, map.IsSpread ? map.SlotsOf(shard) : new(0, SlotRange.Count - 1), first);
+            new(shard, map.IsSharded ? map.SlotsOf(shard) : new(0, SlotRange.Count - 1), first);
     }
 
     private async Task FinishAsync((ShardId, long) key, Tally[] tallies)

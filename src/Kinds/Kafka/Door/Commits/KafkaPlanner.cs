@@ -194,7 +194,7 @@ internal sealed class KafkaPlanner : IShardPlanner
                 Rank = shard.Any(static one => one.Item.Step.Record is not null) ? PartRank.Appends : PartRank.Ordinary,
 
                 // After a split, the coordinator still has this slot. An unsharded keyspace keeps outcomes in slot 0.
-                Slot = request.Keyspace.IsSpread ? shard.First().Item.Slot : 0,
+                Slot = request.Keyspace.IsSharded ? shard.First().Item.Slot : 0,
             },
             [.. shard.Select(static one => one.Index).Where(position => position < conditions)],
             [.. shard.Select(one => one.Index - conditions).Where(static position => position >= 0)]))];

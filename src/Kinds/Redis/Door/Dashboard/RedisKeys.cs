@@ -50,7 +50,7 @@ internal sealed class RedisKeys(DoorHost host, INodeClient node, Keyspace keyspa
 
                 // A replica's scan ends with its shard. The next request continues in the next shard.
                 int next = keyspace.SlotsOf(keyspace.ShardOf(slot)).Last + 1;
-                if (_isLocal && keyspace.IsSpread && next < KeySlot.Count)
+                if (_isLocal && keyspace.IsSharded && next < KeySlot.Count)
                 {
                     cursor = CommandSlot.CursorAt(next).ToString(CultureInfo.InvariantCulture);
                 }

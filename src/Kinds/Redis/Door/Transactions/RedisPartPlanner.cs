@@ -119,7 +119,7 @@ internal sealed class RedisPartPlanner(Func<INodeClient, Keyspace, RedisKeyspace
     {
         AccessUser? user = UserOf(view, request, out bool isAnonymous);
         (Keyspace keyspace, PartStep.Command[] steps, needsCopies) = (request.Keyspace, StepsOf(request, user), false);
-        if (keyspace.IsSpread && Array.Exists(steps, SpansSlots)) { return null; }
+        if (keyspace.IsSharded && Array.Exists(steps, SpansSlots)) { return null; }
         bool isStrict = request.Level >= FeatureLevel.StableTransactionIds;
         (bool countsElsewhere, ShardId? publisher) = (false, null);
         PartStep.Command[] operations = steps[request.Conditions.Length..];
@@ -143,10 +143,10 @@ internal sealed class RedisPartPlanner(Func<INodeClient, Keyspace, RedisKeyspace
         {
             CommandSpec spec = CommandTable.Resolve(step.Words)!;
             bool publishes = spec.Name == "publish" && request.Level >= FeatureLevel.RedisPublishInParts;
-            int slot = !keyspace.IsSpread ? 0
+            int slot = !keyspace.IsSharded ? 0
                 : publishes ? publishSlot ??= PublishSlotOf(view, operations)
                 : SlotOf(spec, step.Words);
-            KeyspaceGroup group = keyspace.IsSpread ? keyspace.GroupOf(slot) : new(keyspace.Shard, default);
+            KeyspaceGroup group = keyspace.IsSharded ? keyspace.GroupOf(slot) : new(keyspace.Shard, default);
             if (!parts.TryGetValue(group.Shard, out (RedisPart Part, int Slot, List<int> If, List<int> Then) planned))
             {
                 parts[group.Shard] = planned = (new RedisPart(group.Slots.Last) { IsStrict = isStrict }, slot, [], []);

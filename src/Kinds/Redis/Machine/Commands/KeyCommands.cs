@@ -204,7 +204,7 @@ internal static class KeyCommands
         bool isDone = !isSame && !(onlyNew && to.IsThere);
         if (isDone)
         {
-            if (from.Slot == to.Slot || !from.Shard.IsSpread) { call.Data.Move(from, to); }
+            if (from.Slot == to.Slot || !from.Shard.IsSharded) { call.Data.Move(from, to); }
             else
             {
                 CopyValue(call.Data, from, to);

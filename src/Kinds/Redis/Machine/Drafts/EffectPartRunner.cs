@@ -22,7 +22,7 @@ internal sealed class EffectPartRunner(RedisMachine machine) : ITransactionParts
 
         Dataset data = machine.BeginWithoutSteps(command, store);
         if (decoded.LastSlot != data.Head.Slots.Last
-            || (data.Head.IsSpread && !SlotsOf(decoded).All(data.Head.Slots.Contains)))
+            || (data.Head.IsSharded && !SlotsOf(decoded).All(data.Head.Slots.Contains)))
         {
             return TransactionStatus.Moved;
         }

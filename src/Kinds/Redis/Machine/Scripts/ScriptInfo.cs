@@ -55,7 +55,7 @@ internal static class ScriptInfo
     {
         "Server" or "Persistence" or "Replication" or "Cluster" => null,
         "Memory" or "Keyspace" when call.Runner.IsAcrossSlots => AcrossSlots,
-        "Keyspace" when call.Data.Head.IsSpread => "the script runs in one shard, which has only a part of the keys",
+        "Keyspace" when call.Data.Head.IsSharded => "the script runs in one shard, which has only a part of the keys",
         "Memory" or "Keyspace" => null,
         _ => ScriptServerCommands.OfOneMember,
     };

@@ -361,7 +361,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         entry.KeepBody(_record.Written[offset..]);
         _record.Clear();
         if (own is not null) { ArrayPool<byte>.Shared.Return(_record.Exchange(own)); }
-        _record.Clear(mostKept: 64 * 1024);
+        _record.Clear(maxKept: 64 * 1024);
         if (old.Type == KeyType.None) { Watches?.NoteCreated(this, entry); }
         if (old.Type == KeyType.None && Listener is { WantsNewKeys: true })
         {

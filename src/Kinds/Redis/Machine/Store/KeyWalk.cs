@@ -19,7 +19,7 @@ internal sealed class KeyWalk : IDisposable
     /// <param name="data">The databases.</param>
     /// <param name="from">The least place.</param>
     public KeyWalk(Dataset data, ulong from)
-        : this(data, from, data.Head.IsSpread ? data.Head.Slots.Last : SlotRange.Count - 1)
+        : this(data, from, data.Head.IsSharded ? data.Head.Slots.Last : SlotRange.Count - 1)
     {
     }
 
@@ -48,14 +48,14 @@ internal sealed class KeyWalk : IDisposable
     }
 
     /// <summary>Goes through those that a slot may have, and maybe others.</summary>
-    public static KeyWalk OfSlot(Dataset data, int slot) => data.Head.IsSpread ? new(data, (ulong)slot << StoreRows.HashBits, Math.Clamp(slot, data.Head.Slots.First, data.Head.Slots.Last)) : new(data, from: 0);
+    public static KeyWalk OfSlot(Dataset data, int slot) => data.Head.IsSharded ? new(data, (ulong)slot << StoreRows.HashBits, Math.Clamp(slot, data.Head.Slots.First, data.Head.Slots.Last)) : new(data, from: 0);
 
     /// <summary>Moves to the next one. False at the end.</summary>
     public bool Next()
     {
         while (!NextInShard())
         {
-            if (_last >= _end || !_data.Head.IsSpread) { return false; }
+            if (_last >= _end || !_data.Head.IsSharded) { return false; }
             ICursor next = OpenShard((ulong)(_last + 1) << StoreRows.HashBits);
             _cursor.Dispose();
             _cursor = next;

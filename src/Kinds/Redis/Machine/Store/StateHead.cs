@@ -17,7 +17,7 @@ internal sealed class StateHead
     public const int Databases = 16;
 
     private const byte Format = 1;
-    private const byte SpreadFormat = 2;
+    private const byte ShardedFormat = 2;
     private const byte CountingFormat = 3;
     private const int LocksBit = 0x80;
     private const int OutcomesBit = 0x40;
@@ -53,16 +53,16 @@ internal sealed class StateHead
     public bool IsCounting => SplitAt > 0 && !CountedTo.AsSpan().SequenceEqual(StoreRows.Upper);
 
     /// <summary>True if the keyspace has other groups for other keys.</summary>
-    public bool IsSpread => Slots != default;
+    public bool IsSharded => Slots != default;
 
     /// <summary>Null unless the keyspace was created with one shard, and has been asked to grow.</summary>
     public ConversionState? Conversion { get; set; }
 
     /// <summary>True if the keyspace is still unsharded, but has rows in all slots.</summary>
-    public bool IsConverting => Conversion is not null && !IsSpread;
+    public bool IsConverting => Conversion is not null && !IsSharded;
 
     /// <summary>True for each shard of a keyspace that was unsharded once.</summary>
-    public bool WasConverted => Conversion is not null && IsSpread;
+    public bool WasConverted => Conversion is not null && IsSharded;
 
     /// <summary>The slots in which its rows lie.</summary>
     public SlotRange StoredSlots => IsConverting ? new(0, SlotRange.Count - 1) : Slots;
@@ -161,7 +161,7 @@ internal sealed class StateHead
     public byte[] Encode()
     {
         var record = new ByteWriter(128);
-        byte format = SplitAt > 0 ? CountingFormat : IsSpread ? SpreadFormat : Format;
+        byte format = SplitAt > 0 ? CountingFormat : IsSharded ? ShardedFormat : Format;
         int flags = (HasLocks ? LocksBit : 0) | (HasOutcomes ? OutcomesBit : 0) | (Origin is null ? 0 : OriginBit);
         record.U8((byte)(format | flags | (Conversion is null ? 0 : ConversionBit)));
         BinaryPrimitives.WriteUInt128LittleEndian(record.Reserve(16), Secret);
@@ -240,11 +240,11 @@ internal sealed class StateHead
     }
 
     /// <summary>The slot of a key.</summary>
-    public int SlotOf(ReadOnlySpan<byte> key) => IsSpread ? KeySlot.Of(key) : 0;
+    public int SlotOf(ReadOnlySpan<byte> key) => IsSharded ? KeySlot.Of(key) : 0;
 
     /// <summary>The slot in which a key's record lies.</summary>
     public int StoredSlotOf(ReadOnlySpan<byte> key, int database, ulong hash) =>
-        IsSpread || Conversion?.HasMoved(this[database].Number, hash) == true ? KeySlot.Of(key) : 0;
+        IsSharded || Conversion?.HasMoved(this[database].Number, hash) == true ? KeySlot.Of(key) : 0;
 
     /// <summary>A number for the rows of a collection, never given again. It tells the slot of its key, among whose rows they lie.</summary>
     public ulong TakeRows(int slot) => RowsOf(slot, NextRows++);

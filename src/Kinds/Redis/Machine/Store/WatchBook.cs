@@ -103,7 +103,7 @@ internal sealed class WatchBook
 
         var value = new ByteWriter(16);
         value.VarUInt(number != 0 ? number : counters.Markers);
-        store.Put(Row(row, counters.Generation, entry, entry.Shard.IsSpread), value.Written);
+        store.Put(Row(row, counters.Generation, entry, entry.Shard.IsSharded), value.Written);
         _hashes.Add(entry.Hash);
     }
 
@@ -120,7 +120,7 @@ internal sealed class WatchBook
         row = new byte[RowBytes];
         for (int generation = 0; generation < 2; generation++)
         {
-            if (store.TryGet(Row(row, generation, entry, entry.Shard.IsSpread), out ReadOnlySpan<byte> value)
+            if (store.TryGet(Row(row, generation, entry, entry.Shard.IsSharded), out ReadOnlySpan<byte> value)
                 || (entry.Shard.WasConverted && store.TryGet(Row(row, generation, entry, hasSlot: false), out value)))
             {
                 return new ByteReader(value).VarUInt();

@@ -30,7 +30,7 @@ internal sealed class RedisPartReader : IPartReader
         var layout = new ByteWriter(64);
         for (int i = 0; i < StateHead.Databases; i++) { layout.VarUInt(head[i].Number); }
         layout.VarUInt(WatchBook.CountSwaps(view));
-        layout.Bool(head.IsSpread);
+        layout.Bool(head.IsSharded);
         if (head.IsConverting) { layout.VarUInt(view.AppliedIndex.Value); }
         return (ulong)(SipHash.Compute(layout.Written, head.Secret) >> 64);
     }

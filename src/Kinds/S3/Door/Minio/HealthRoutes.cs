@@ -26,7 +26,7 @@ internal static class HealthRoutes
         {
             exchange.Shard = exchange.Keyspace.Require();
             await exchange.RefreshViewAsync().ConfigureAwait(false);
-            if (exchange.Keyspace.Node.StartObjection is { } starting)
+            if (exchange.Keyspace.Node.NotReadyReason is { } starting)
             {
                 throw new S3Exception(S3Error.ServiceUnavailable, starting);
             }

@@ -139,7 +139,7 @@ internal sealed class StandbyIndex(
             : ChunkCensus.Has(files, i, needed);
     }
 
-    private KeyspaceVolume? Elsewhere(ShardId volume) => context.Node.PlacementMap is { SpreadsStandby: true }
+    private KeyspaceVolume? Elsewhere(ShardId volume) => context.Node.PlacementMap is { DistributesStandby: true }
         ? context.Node.Keyspaces.Find(volume)?.VolumeOf(volume)
         : null;
 

@@ -20,7 +20,7 @@ public interface IReaderThread
 /// <param name="IsAging">
 /// True if the proof of freshness expires soon, so that the host should call <see cref="NodeCore.Renew"/>.
 /// </param>
-public readonly record struct NearRead(IReadView? View, ServedLevel Served, bool IsAging);
+public readonly record struct LocalRead(IReadView? View, ServedLevel Served, bool IsAging);
 
 // Reads that this node serves locally, on the readers' own threads.
 public sealed partial class NodeCore
@@ -52,7 +52,7 @@ public sealed partial class NodeCore
     /// <param name="level">Any level except linearizable.</param>
     /// <param name="thread">The calling thread.</param>
     /// <exception cref="ObjectDisposedException">The state was just replaced by a snapshot: call again.</exception>
-    public NearRead ReadNear(ShardId shard, in ReadLevel level, IReaderThread thread)
+    public LocalRead ReadLocal(ShardId shard, in ReadLevel level, IReaderThread thread)
     {
         ArgumentNullException.ThrowIfNull(thread);
         IReadView? view = thread.Open(shard);
@@ -63,8 +63,8 @@ public sealed partial class NodeCore
         bool isGood = false;
         try
         {
-            NearRead read = level.Kind == ReadKind.Session ? new(view, new(ReadKind.Session, 0), IsAging: false) : Judge(view, shard, level, now);
-            isGood = level.Kind == ReadKind.Session ? level.IsIn(view, shard, Map.Keyspaces) : read.Served.Behind <= level.Most;
+            LocalRead read = level.Kind == ReadKind.Session ? new(view, new(ReadKind.Session, 0), IsAging: false) : Judge(view, shard, level, now);
+            isGood = level.Kind == ReadKind.Session ? level.IsIn(view, shard, Map.Keyspaces) : read.Served.Behind <= level.MaxStaleness;
             return isGood ? read : default;
         }
         finally
@@ -85,7 +85,7 @@ public sealed partial class NodeCore
         && map.Members.Any(member => member.Node == Config.Node);
 
     // Bounds the view's staleness, in milliseconds or in entries. Without a proof, the bound is long.MaxValue.
-    private NearRead Judge(IReadView view, ShardId shard, in ReadLevel level, long now)
+    private LocalRead Judge(IReadView view, ShardId shard, in ReadLevel level, long now)
     {
         long behind = long.MaxValue;
         bool isAging = false;
@@ -105,7 +105,7 @@ public sealed partial class NodeCore
                 behind = Math.Max(0, now - served.AskedAt) + 1;
             }
 
-            isAging = !last.IsBeingRenewed && age > (level.Kind == ReadKind.BoundedEntries ? MaxRoundAge : level.Most) / 2;
+            isAging = !last.IsBeingRenewed && age > (level.Kind == ReadKind.BoundedEntries ? MaxRoundAge : level.MaxStaleness) / 2;
             last.IsBeingRenewed |= isAging;
         }
 

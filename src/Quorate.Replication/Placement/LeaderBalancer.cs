@@ -6,7 +6,7 @@ namespace Quorate.Replication;
 /// <summary>
 /// Plans the leadership transfers that balance leaders across the members. Placements.md has the rules.
 /// </summary>
-internal sealed class LeaderSpread
+internal sealed class LeaderBalancer
 {
     private const int MaxSteps = 64;
     private const int FullWeight = 4; // Weights are rounded to quarters, so that similar disks count as equal.
@@ -20,7 +20,7 @@ internal sealed class LeaderSpread
     // all keyspaces.
     private readonly Dictionary<(NodeId, ShardId Keyspace), int> _counts = [];
 
-    public LeaderSpread(PlacementReport report)
+    public LeaderBalancer(PlacementReport report)
     {
         _report = report;
         NodeFacts[] full = [.. report.Nodes.Where(static member => member.IsVoter)];

@@ -5,7 +5,7 @@ using Xunit;
 namespace Quorate.Engine.Tests.Replication;
 
 /// <summary>How much is written to a replica, as plans go by it.</summary>
-public sealed class WritePacesTests
+public sealed class WriteRatesTests
 {
     private static readonly ShardId Shard = new(2);
 
@@ -13,7 +13,7 @@ public sealed class WritePacesTests
     [Fact]
     public void A_steady_load_is_told_and_its_breaths_are_not()
     {
-        var paces = new WritePaces();
+        var paces = new WriteRates();
         long written = 0;
         long milliseconds = 0;
         Assert.Equal(0, Pass(minutes: 1, bytesPerSecond: 0));

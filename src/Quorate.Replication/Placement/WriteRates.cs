@@ -7,7 +7,7 @@ namespace Quorate.Replication;
 /// Measures the write rate of each replica of a node. The rate is smoothed over minutes and rounded to a power of two,
 /// so that the planner does not move replicas for every fluctuation of the load.
 /// </summary>
-internal sealed class WritePaces
+internal sealed class WriteRates
 {
     /// <summary>The cap on a reported rate, in bytes per second. No disk is faster.</summary>
     public const long MaxRate = 1L << 40;

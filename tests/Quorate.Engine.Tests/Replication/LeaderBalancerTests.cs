@@ -6,7 +6,7 @@ using Xunit;
 namespace Quorate.Engine.Tests.Replication;
 
 /// <summary>Plans for shards that are on all members. Member 1 leads them all at first.</summary>
-public sealed class LeaderSpreadTests
+public sealed class LeaderBalancerTests
 {
     private static readonly Dictionary<string, Func<NodeFacts, NodeFacts>> Unfit = new()
     {
