@@ -244,4 +244,25 @@ public static partial class FeatureLevel
 
     /// <summary>A standby member keeps its index and its chunks consistent with each other.</summary>
     public const int StandbyChunks = FifthRelease;
+
+    /// <summary>A member reports whether its feed for a Redis MONITOR had a gap.</summary>
+    public const int RedisMonitorGaps = FifthRelease;
+
+    /// <summary>A request for a Redis shard's statistics names the last slot that the shard must have.</summary>
+    public const int RedisCountsWithSlots = FifthRelease;
+
+    /// <summary>A forwarded Redis script carries its client's address for the audit log.</summary>
+    public const int RedisScriptAddresses = FifthRelease;
+
+    /// <summary>A member can forward Redis commands across slots to the leader of the first shard.</summary>
+    public const int RedisForwardedDrafts = FifthRelease;
+
+    /// <summary>The scripts of a Redis user who only reads run as drafts, outside the log.</summary>
+    public const int RedisReaderDrafts = FifthRelease;
+
+    /// <summary>EXEC at a Redis cluster port can run as a draft: for a reader, or after a conversion.</summary>
+    public const int RedisClusterPortDrafts = FifthRelease;
+
+    /// <summary>A Redis PUBLISH in an HTTP transaction runs in the shard of its other messages.</summary>
+    public const int RedisPublishInParts = FifthRelease;
 }

@@ -65,4 +65,7 @@ public static partial class FeatureLevel
 
     /// <summary>CONFIG has the fixed settings <c>dir</c> and <c>bind</c>.</summary>
     public const int FixedSettings = SixthRelease;
+
+    /// <summary>Redis subscribers and tracking clients stay connected when they move to another member.</summary>
+    public const int RedisMovingListeners = SixthRelease;
 }

@@ -198,57 +198,6 @@ public static partial class FeatureLevel
     /// <summary>The level of this build.</summary>
     public const int Newest = SixthRelease;
 
-    /// <summary>The Redis door marks the proposals of a closed client, so that they pop nothing.</summary>
-    public const int RedisClosedClients = FifthRelease;
-
-    /// <summary>A Redis command that was refused over quota is proposed again, and runs if it takes no space.</summary>
-    public const int RedisWritesOverQuota = FifthRelease;
-
-    /// <summary>A Redis write states the memory that it has for its reply, and waits if that is too little.</summary>
-    public const int RedisReplyBudgets = FifthRelease;
-
-    /// <summary>A member reports whether its feed for a Redis MONITOR had a gap.</summary>
-    public const int RedisMonitorGaps = FifthRelease;
-
-    /// <summary>The Redis door relays the messages of all shards through the first shard's log.</summary>
-    public const int RedisMessageRelay = FifthRelease;
-
-    /// <summary>A request for a Redis shard's statistics names the last slot that the shard must have.</summary>
-    public const int RedisCountsWithSlots = FifthRelease;
-
-    /// <summary>A forwarded Redis script carries its client's address for the audit log.</summary>
-    public const int RedisScriptAddresses = FifthRelease;
-
-    /// <summary>A member can forward Redis commands across slots to the leader of the first shard.</summary>
-    public const int RedisForwardedDrafts = FifthRelease;
-
-    /// <summary>The scripts of a Redis user who only reads run as drafts, outside the log.</summary>
-    public const int RedisReaderDrafts = FifthRelease;
-
-    /// <summary>EXEC at a Redis cluster port can run as a draft: for a reader, or after a conversion.</summary>
-    public const int RedisClusterPortDrafts = FifthRelease;
-
-    /// <summary>A Redis transaction within a pipeline shares the log command of the pipeline.</summary>
-    public const int RedisBatchedTransactions = FifthRelease;
-
-    /// <summary>A Redis PUBLISH in an HTTP transaction runs in the shard of its other messages.</summary>
-    public const int RedisPublishInParts = FifthRelease;
-
-    /// <summary>Large Redis reads and blocking pops join a batch of writes, and the machine may decline them.</summary>
-    public const int RedisDecliningBatches = SixthRelease;
-
-    /// <summary>Redis subscribers and tracking clients stay connected when they move to another member.</summary>
-    public const int RedisMovingListeners = SixthRelease;
-
-    /// <summary>The Redis slot map is replicated state, and independent of the leaders.</summary>
-    public const int RedisStoredSlotMap = SixthRelease;
-
-    /// <summary>An HTTP transaction may have Redis commands across slots, which run as a draft.</summary>
-    public const int RedisDraftedParts = SixthRelease;
-
-    /// <summary>A Redis condition of an HTTP transaction may compare the SHA-256 hash of a value.</summary>
-    public const int RedisHashConditions = SixthRelease;
-
     /// <summary>
     /// The level of each release, oldest first. No cluster runs at a level between them. All rules of the next release
     /// share the level after the last one.

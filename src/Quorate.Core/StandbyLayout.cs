@@ -12,8 +12,8 @@ public sealed class StandbyLayout(PlacementTable table, KeyspaceList keyspaces)
     public IReadOnlyList<NodeId> Members { get; } = [.. table.StandbyMembers];
 
     /// <summary>
-    /// The standby members that should hold a shard. If <see cref="PlacementTable.DistributesStandby"/> is set, the most
-    /// recently assigned member is last.
+    /// The standby members that should hold a shard. If <see cref="PlacementTable.DistributesStandby"/> is set, the
+    /// most recently assigned member is last.
     /// </summary>
     public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => !table.DistributesStandby || shard == ShardId.Cluster
         ? Members

@@ -14,10 +14,10 @@ internal sealed class PeerTlsException(string kind, string text, Exception? inne
 
 /// <summary>
 /// TLS for peer connections, with blocking handshakes. The dialer checks that the listener's certificate is valid for
-/// the host that it dialed, unless <see cref="TlsIdentity.SkipsServerVerification"/> is set. The listener authenticates the
-/// dialer only if <see cref="TlsIdentity.RequiresClientCertificate"/> is set. The dialer's certificate must then come from the peers'
-/// certificate authority (CA), and be valid for the host of the member that the dialer claims to be. A certificate that
-/// the same CA issued for another host therefore cannot act as a peer.
+/// the host that it dialed, unless <see cref="TlsIdentity.SkipsServerVerification"/> is set. The listener authenticates
+/// the dialer only if <see cref="TlsIdentity.RequiresClientCertificate"/> is set. The dialer's certificate must then
+/// come from the peers' certificate authority (CA), and be valid for the host of the member that the dialer claims to
+/// be. A certificate that the same CA issued for another host therefore cannot act as a peer.
 /// </summary>
 /// <remarks>
 /// The socket is closed if the handshake does not finish within <see cref="PeerOptions.HandshakeTimeout"/>.

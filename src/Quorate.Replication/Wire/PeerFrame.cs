@@ -70,8 +70,8 @@ internal enum PeerItem : byte
 
     /// <summary>
     /// A <see cref="FactQuestion"/> or its answer. It is sent between standby members, once
-    /// <see cref="PlacementTable.DistributesStandby"/> is set. Body: message type u8 | shard varuint | the fact: entry u64,
-    /// transaction step u8, driver u64, sequence u64 | the entry of a denial varuint.
+    /// <see cref="PlacementTable.DistributesStandby"/> is set. Body: message type u8 | shard varuint | the fact: entry
+    /// u64, transaction step u8, driver u64, sequence u64 | the entry of a denial varuint.
     /// </summary>
     Question = 20,
 

@@ -286,7 +286,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
             : new(new ProposeResult(RequestOutcome.NoShard, default));
 
     /// <summary>True if writes wait for the memory of their replies, so that none has to be dropped.</summary>
-    public bool LimitsReplies => Node.Level >= FeatureLevel.RedisReplyBudgets;
+    public bool LimitsReplies => Node.Level >= FeatureLevel.ReplyLimits;
 
     /// <summary>Creates a claim on the turn for large commands. Only one of a keyspace queues at a time.</summary>
     public LargeCommandTurn NewLargeTurn() => new() { Line = _largeReads };

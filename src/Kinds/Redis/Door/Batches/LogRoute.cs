@@ -172,14 +172,14 @@ internal sealed class LogRoute(RedisSession session, ByteWriter replies) : IInli
     /// <summary>Marks a log command so that it pops nothing, if the client has closed its connection.</summary>
     public void MarkIfClientLeft(ByteWriter command)
     {
-        if (!session.GivesUpPop || _keyspace.Node.Level < FeatureLevel.RedisClosedClients) { return; }
+        if (!session.GivesUpPop || _keyspace.Node.Level < FeatureLevel.AbandonedPops) { return; }
         CommandBatch.MarkClientLeft(command);
     }
 
     /// <summary>Marks a command that was refused over quota, so that it may run if it takes no space.</summary>
     /// <remarks>Scripts and expiry times can free space, but only the state machine sees whether they do.</remarks>
     public bool TryForbidGrowth(RequestOutcome outcome, ByteWriter command) => outcome == RequestOutcome.OverQuota
-        && _keyspace.Node.Level >= FeatureLevel.RedisWritesOverQuota && CommandBatch.TryForbidGrowth(command);
+        && _keyspace.Node.Level >= FeatureLevel.QuotaScripts && CommandBatch.TryForbidGrowth(command);
 
     private static LogReply DecodeStop(ReadOnlySpan<byte> answer)
     {

@@ -270,7 +270,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             long held = session.Output.Client.Replies.Bytes;
             var batch = new CommandBatch
             {
-                MaxReplyBytes = _keyspace.Node.Level < FeatureLevel.RedisReplyBudgets
+                MaxReplyBytes = _keyspace.Node.Level < FeatureLevel.ReplyLimits
                     ? null
                     : Math.Max(held, session.Output.SmallBytes),
                 TellsUser = true,

@@ -19,7 +19,7 @@ internal sealed class MessageOrder(RedisKeyspace keyspace, ShardListeners listen
     private readonly ConcurrentDictionary<ShardId, OutboxRelay> _relays = new();
 
     /// <summary>False while a member runs a release in which each shard delivers its own messages.</summary>
-    public bool IsOn => keyspace.Node.Level >= FeatureLevel.RedisMessageRelay;
+    public bool IsOn => keyspace.Node.Level >= FeatureLevel.OrderedPubSub;
 
     /// <summary>The keyspace events that the shards publish.</summary>
     public EventChoice Events =>

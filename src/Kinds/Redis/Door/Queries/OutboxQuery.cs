@@ -18,7 +18,7 @@ internal sealed class OutboxQuery(RedisKeyspace keyspace, (ulong Epoch, ulong Nu
     : ShardQuery<OutboxPage>((byte)QueryCode.Outbox, ReadLevel.Linearizable)
 {
     /// <inheritdoc/>
-    public override int MinLevel => FeatureLevel.RedisMessageRelay;
+    public override int MinLevel => FeatureLevel.OrderedPubSub;
 
     /// <summary>Decodes a request. Returns null if it is malformed.</summary>
     public static OutboxQuery? Decode(RedisKeyspace keyspace, ReadOnlySpan<byte> body)

@@ -32,7 +32,7 @@ internal sealed class SlotMapKeeper(RedisKeyspace keyspace)
     public SlotAssignment? Known => _stored?.Map;
 
     /// <summary>False while a member runs a release in which the leaders are the masters.</summary>
-    public bool IsOn => keyspace.Node.Level >= FeatureLevel.RedisStoredSlotMap;
+    public bool IsOn => keyspace.Node.Level >= FeatureLevel.SlotMaps;
 
     private INodeClient Node => keyspace.Node;
 

@@ -64,8 +64,8 @@ internal sealed class RedisPartPlanner(Func<INodeClient, Keyspace, RedisKeyspace
     // No shard checks the rights of a draft again, so they come from a linearizable view.
     private async ValueTask<ImmutableArray<ShardPlan>> DraftAsync(PartRequest request, INodeClient node)
     {
-        if (request.Level < FeatureLevel.RedisDraftedParts
-            && node.MemberLevels.Any(static member => member.Level < FeatureLevel.RedisDraftedParts))
+        if (request.Level < FeatureLevel.DraftedParts
+            && node.MemberLevels.Any(static member => member.Level < FeatureLevel.DraftedParts))
         {
             throw NeedsUpgrade();
         }
@@ -76,7 +76,7 @@ internal sealed class RedisPartPlanner(Func<INodeClient, Keyspace, RedisKeyspace
         ReadResult read = await node.ReadAsync(request.Keyspace.Shard, ReadLevel.Linearizable).ConfigureAwait(false);
         using (IReadView? view = read.View)
         {
-            if (view is null || request.Level < FeatureLevel.RedisDraftedParts
+            if (view is null || request.Level < FeatureLevel.DraftedParts
                 || keyspace?.Find() != request.Keyspace.Shard)
             {
                 throw new PartRefusedException(
@@ -251,7 +251,7 @@ internal sealed class RedisPartPlanner(Func<INodeClient, Keyspace, RedisKeyspace
             if (condition.TryGetProperty("sha256", out JsonElement hash) && hash.ValueKind == JsonValueKind.String
                 && hash.GetString() is { Length: 64 } digits && digits.All(char.IsAsciiHexDigit))
             {
-                return level >= FeatureLevel.RedisHashConditions
+                return level >= FeatureLevel.HashConditions
                     ? new(0, WordsOf(read), Convert.FromHexString(digits)) { IsHash = true }
                     : throw new PartRefusedException(
                         "Not all members have confirmed that they support \"sha256\".", TransactionStatus.Unavailable);

@@ -62,7 +62,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     {
         if ((session.Batch.Count == 0 && !FollowsExec) || IsOpen || Watched > 0 || session.Skipped > 0
             || session.Tracking.Mode?.Caching is not null
-            || _keyspace.Node.Level < FeatureLevel.RedisBatchedTransactions || session.Batch.HasBlockingPops)
+            || _keyspace.Node.Level < FeatureLevel.BatchedMulti || session.Batch.HasBlockingPops)
         {
             return false;
         }
