@@ -88,7 +88,8 @@ public sealed class SplitTests
     public void Long_values_are_counted_in_more_steps()
     {
         var whole = new StructuresHarness(new SlotRange(0, SlotRange.Count - 1));
-        for (int key = 0; key < 400; key++) { whole.Do("SET", $"k{key}", new string('x', 100_000)); }
+        string value = new('x', DetachedValue.MaxInlineBytes); // The count does not read the row of a longer value.
+        for (int key = 0; key < 2_500; key++) { whole.Do("SET", $"k{key}", value); }
         Prepare(whole);
         int steps = 0;
         for (; !whole.Machine.CanSplit(Slot); steps++)
