@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Quorate.Fixtures;
 using Xunit;
 
 namespace Quorate.Redis.Tests;
@@ -49,6 +50,38 @@ public sealed class HyperLogLogTests
 
         _redis.Do("PFDEBUG TODENSE rebuilt");
         Assert.Equal(_redis.Do("GET rebuilt"), _redis.Do("GET h"));
+    }
+
+    // A command with two elements rebuilds the value from all registers. Both values become dense on the way.
+    [Fact]
+    public void A_sparse_value_has_the_same_bytes_as_one_that_is_rebuilt_from_all_registers()
+    {
+        for (int i = 0; i < 1800; i++)
+        {
+            Assert.Equal(_redis.Do($"PFADD rebuilt {i} {i}"), _redis.Do($"PFADD h {i}"));
+            Assert.Equal(_redis.Do("GET rebuilt"), _redis.Do("GET h"));
+        }
+
+        Assert.Equal("+dense", _redis.Do("PFDEBUG ENCODING h"));
+    }
+
+    [Fact]
+    public void Adding_an_element_joins_the_runs_that_another_server_has_left_apart()
+    {
+        const string Value = "HYLL\u0001\0\0\0\0\0\0\0\0\0\0\0\u0080\u0082\u0080\0\u0040\0\u007f\u00f8";
+        _redis.Do("SET", "h", Value);
+        _redis.Do("SET", "rebuilt", Value);
+        Steps.Run(_redis, ["PFADD h a => :1", "PFADD rebuilt a a => :1"]);
+        Assert.Equal(_redis.Do("GET rebuilt"), _redis.Do("GET h"));
+        Assert.Contains("\u0083\u0080", _redis.Do("GET h"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Adding_an_element_to_a_sparse_value_allocates_no_dense_one()
+    {
+        int next = 0;
+        _redis.Do("PFADD h a");
+        Assert.InRange(Allocated.By(() => _redis.Do($"PFADD h {next++}")), 0, 10_000);
     }
 
     // What Redis counted last stands in its values; here it is used until an element is added, and never written.

@@ -58,6 +58,30 @@ public sealed class PipelineCostTests
     }
 
     [Fact]
+    public void A_pipeline_of_large_replies_needs_no_buffer_for_all_of_them()
+    {
+        const int Size = 900_000;
+        const int Count = 8;
+        var door = new RedisKeyspace(new FakeNode(RedisKind.Machine), new(), "cache", RedisKind.Machine.Id);
+        var output = new RespOutput(PipeWriter.Create(Stream.Null), door.NewMemberClient());
+        var session = new RedisSession(door, output, "client", "door", gone: default) { Kill = static () => { } };
+        door.Access.Admit(session);
+        Run($"SETRANGE holes {Size} x", times: 1);
+
+        Assert.InRange(Allocated.By(() => Run("GET holes", Count)), 0, 2 * Size);
+
+        void Run(string command, int times)
+        {
+            for (int i = 0; i < times; i++)
+            {
+                Assert.True(session.TakeAsync(RespClient.Words(command)).AsTask().IsCompletedSuccessfully);
+            }
+
+            Assert.True(session.FinishAsync().AsTask().IsCompletedSuccessfully);
+        }
+    }
+
+    [Fact]
     public async Task A_reply_that_is_not_sent_yet_keeps_its_buffer()
     {
         var door = new RedisKeyspace(new FakeNode(RedisKind.Machine), new(), "cache", RedisKind.Machine.Id);

@@ -24,6 +24,9 @@ internal sealed class ReplyRoom(RedisKeyspace keyspace, MemoryShare share, ByteW
     public int MaxReplyBytes => share.Client.Memory.MaxReplyBytes;
 
     /// <inheritdoc/>
+    public int MaxMovedBytes => 512 * 1024;
+
+    /// <inheritdoc/>
     public bool TryGrow(long bytes)
     {
         if (!share.TryGrow(SizeFor(bytes))) { return false; }

@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 
 namespace Quorate.Redis.Machine;
 
@@ -19,10 +21,12 @@ internal static class HyperLogLog
     /// <summary>How many registers there are: a byte each in memory.</summary>
     public const int Registers = 1 << IndexBits;
 
+    /// <summary>The length of a dense value. No value that is written here is longer.</summary>
+    public const int DenseBytes = HeaderBytes + (Registers * 6 / 8);
+
     private const int IndexBits = 14;
     private const int HashBits = 64 - IndexBits;
     private const int HeaderBytes = 16;
-    private const int DenseBytes = HeaderBytes + (Registers * 6 / 8);
     private const int MostSparseBytes = 3000; // Redis' default for hll-sparse-max-bytes.
     private const int MostSparseValue = 32;
     private const int LongestRun = 4; // Of a value.
@@ -74,35 +78,68 @@ internal static class HyperLogLog
     /// <summary>Adds an element to a dense value, and reads only its register.</summary>
     /// <param name="element">The element.</param>
     /// <param name="value">The stored value.</param>
-    /// <param name="changed">Null until a register is raised; then the bytes that <see cref="Encode"/> gives.</param>
-    public static void AddToDense(ReadOnlySpan<byte> element, ReadOnlySpan<byte> value, ref byte[]? changed)
+    /// <param name="changed">Gets the bytes that <see cref="Encode"/> gives, once a register is raised.</param>
+    /// <param name="isChanged">True if <paramref name="changed"/> has these bytes.</param>
+    public static void AddToDense(
+        ReadOnlySpan<byte> element, ReadOnlySpan<byte> value, Span<byte> changed, ref bool isChanged)
     {
         (int index, int rank) = Place(element);
         (int at, int shift) = (HeaderBytes + (index / 4 * 3), index % 4 * 6);
-        ReadOnlySpan<byte> stored = changed is null ? value[at..] : changed.AsSpan(at);
+        ReadOnlySpan<byte> stored = isChanged ? changed[at..] : value[at..];
         int four = stored[0] | (stored[1] << 8) | (stored[2] << 16);
         if (((four >> shift) & 63) >= rank) { return; }
-        if (changed is null)
+        if (!isChanged)
         {
-            changed = NewDense();
-            value[HeaderBytes..].CopyTo(changed.AsSpan(HeaderBytes));
+            WriteHeader(changed, isSparse: false);
+            value[HeaderBytes..].CopyTo(changed[HeaderBytes..]);
+            isChanged = true;
         }
 
-        WriteFour(changed.AsSpan(at), (four & ~(63 << shift)) | (rank << shift));
+        WriteFour(changed[at..], (four & ~(63 << shift)) | (rank << shift));
     }
 
-    /// <summary>What is to be stored.</summary>
+    /// <summary>Adds an element to a sparse value without unpacking its registers.</summary>
+    /// <param name="element">The element.</param>
+    /// <param name="value">The stored value.</param>
+    /// <param name="changed">Gets the bytes that <see cref="Encode"/> gives.</param>
+    /// <param name="length">The number of these bytes, or 0 if no register is raised.</param>
+    /// <returns>False if the value is corrupt, or the result is not sparse.</returns>
+    public static bool TryAddToSparse(
+        ReadOnlySpan<byte> element, ReadOnlySpan<byte> value, Span<byte> changed, out int length)
+    {
+        (int index, int rank) = Place(element);
+        var runs = new RunWriter(changed);
+        (int register, bool isRaised, length) = (0, false, 0);
+        for (int at = HeaderBytes; at < value.Length;)
+        {
+            if (!TryReadRun(value, ref at, out int old, out int count) || count > Registers - register)
+            {
+                return false;
+            }
+
+            if (index >= register && index < register + count && rank > old)
+            {
+                runs.Add(old, index - register);
+                runs.Add(rank, 1);
+                runs.Add(old, register + count - index - 1);
+                isRaised = true;
+            }
+            else { runs.Add(old, count); }
+
+            register += count;
+        }
+
+        return register == Registers && (!isRaised || runs.TryFinish(out length));
+    }
+
+    /// <summary>Returns the value that is stored for registers.</summary>
     /// <param name="registers">All.</param>
     /// <param name="isSparse">True to store only runs, if they are few.</param>
     public static ReadOnlySpan<byte> Encode(ReadOnlySpan<byte> registers, bool isSparse)
     {
-        byte[] value = NewDense();
-        if (isSparse && TryWriteRuns(registers, value.AsSpan(HeaderBytes, MostSparseBytes - HeaderBytes), out int length))
-        {
-            value[4] = Sparse;
-            return value.AsSpan(0, HeaderBytes + length);
-        }
-
+        byte[] value = GC.AllocateUninitializedArray<byte>(DenseBytes);
+        if (isSparse && TryWriteRuns(registers, value, out int length)) { return value.AsSpan(0, length); }
+        WriteHeader(value, isSparse: false);
         Span<byte> stored = value.AsSpan(HeaderBytes);
         for (int i = 0; i < Registers; i += 4)
         {
@@ -119,7 +156,15 @@ internal static class HyperLogLog
     {
         Span<int> having = stackalloc int[64];
         having.Clear();
-        foreach (byte register in registers) { having[register]++; }
+        int zeros = 0;
+        foreach (ulong eight in MemoryMarshal.Cast<byte, ulong>(registers))
+        {
+            // Most registers of a small set are zero.
+            zeros += 8;
+            for (ulong left = eight; left != 0; left >>= 8, zeros--) { having[(int)(left & 0xFF)]++; }
+        }
+
+        having[0] += zeros;
         const double Alpha = 0.721347520444481703680; // 1 / (2 ln 2)
         double sum = Registers * Tau((Registers - having[HashBits + 1]) / (double)Registers);
         for (int i = HashBits; i >= 1; i--) { sum = (sum + having[i]) * 0.5; }
@@ -135,12 +180,11 @@ internal static class HyperLogLog
         return ((int)(hash & (Registers - 1)), zeros + 1);
     }
 
-    private static byte[] NewDense()
+    private static void WriteHeader(Span<byte> value, bool isSparse)
     {
-        byte[] value = new byte[DenseBytes];
         "HYLL"u8.CopyTo(value);
-        BinaryPrimitives.WriteUInt64LittleEndian(value.AsSpan(8), Stale);
-        return value;
+        BinaryPrimitives.WriteInt32LittleEndian(value[4..], isSparse ? Sparse : 0);
+        BinaryPrimitives.WriteUInt64LittleEndian(value[8..], Stale);
     }
 
     // Four registers take three bytes.
@@ -151,23 +195,34 @@ internal static class HyperLogLog
         to[2] = (byte)(four >> 16);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static bool TryReadRun(ReadOnlySpan<byte> stored, ref int at, out int value, out int count)
+    {
+        int run = stored[at++];
+        value = run >= 0x80 ? ((run >> 2) & 31) + 1 : 0;
+        count = run >= 0x80 ? (run & 3) + 1 : run + 1;
+        if (run is < 0x40 or >= 0x80) { return true; }
+        if (at == stored.Length) { return false; }
+        count = ((run & 0x3F) << 8) + stored[at++] + 1;
+        return true;
+    }
+
     private static bool TryMergeRuns(ReadOnlySpan<byte> stored, Span<byte> registers)
     {
         int register = 0;
-        for (int at = 0; at < stored.Length; at++)
+        for (int at = 0; at < stored.Length;)
         {
-            int run = stored[at];
-            int value = run >= 0x80 ? ((run >> 2) & 31) + 1 : 0;
-            int length = run >= 0x80 ? (run & 3) + 1 : run + 1;
-            if (run is >= 0x40 and < 0x80)
+            if (!TryReadRun(stored, ref at, out int value, out int count) || count > Registers - register)
             {
-                if (++at == stored.Length) { return false; }
-                length = ((run & 0x3F) << 8) + stored[at] + 1;
+                return false;
             }
 
-            if (length > Registers - register) { return false; }
-            for (int end = register + length; value > 0 && register < end; register++, length--) { registers[register] = Math.Max(registers[register], (byte)value); }
-            register += length;
+            for (int i = register; value > 0 && i < register + count; i++)
+            {
+                registers[i] = Math.Max(registers[i], (byte)value);
+            }
+
+            register += count;
         }
 
         return register == Registers;
@@ -175,25 +230,15 @@ internal static class HyperLogLog
 
     private static bool TryWriteRuns(ReadOnlySpan<byte> registers, Span<byte> to, out int length)
     {
-        length = 0;
-        while (!registers.IsEmpty)
+        var runs = new RunWriter(to);
+        while (!registers.IsEmpty && !runs.HasFailed)
         {
-            byte value = registers[0];
-            int run = registers[..(value == 0 ? registers.Length : Math.Min(LongestRun, registers.Length))].IndexOfAnyExcept(value);
-            if (run < 0) { run = value == 0 ? registers.Length : Math.Min(LongestRun, registers.Length); }
-            if (value > MostSparseValue || length + 2 > to.Length) { return false; }
-            if (value > 0) { to[length++] = (byte)(0x80 | ((value - 1) << 2) | (run - 1)); }
-            else if (run <= LongestShortGap) { to[length++] = (byte)(run - 1); }
-            else
-            {
-                BinaryPrimitives.WriteUInt16BigEndian(to[length..], (ushort)(0x4000 | (run - 1)));
-                length += 2;
-            }
-
-            registers = registers[run..];
+            int count = registers.IndexOfAnyExcept(registers[0]) is >= 0 and var end ? end : registers.Length;
+            runs.Add(registers[0], count);
+            registers = registers[count..];
         }
 
-        return true;
+        return runs.TryFinish(out length);
     }
 
     private static double Sigma(double x)
@@ -232,4 +277,51 @@ internal static class HyperLogLog
 
     // The seed is Redis' own, so that the values of both servers can be merged.
     private static ulong Hash(ReadOnlySpan<byte> bytes) => MurmurHash.Compute(bytes, 0xADC83B19);
+
+    // Writes a sparse value. It joins equal neighbors, so the bytes depend only on the registers.
+    private ref struct RunWriter(Span<byte> to)
+    {
+        private readonly Span<byte> _to = to;
+        private int _length = HeaderBytes;
+        private int _value;
+        private int _count; // The registers of _value that are not written yet.
+
+        public bool HasFailed { get; private set; }
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public void Add(int value, int count)
+        {
+            if (count == 0) { return; }
+            if (value != _value) { Flush(); }
+            (_value, _count) = (value, _count + count);
+        }
+
+        public bool TryFinish(out int length)
+        {
+            Flush();
+            WriteHeader(_to, isSparse: true);
+            length = _length;
+            return !HasFailed;
+        }
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        private void Flush()
+        {
+            while (_count > 0)
+            {
+                HasFailed |= _value > MostSparseValue || _length + 2 > MostSparseBytes;
+                if (HasFailed) { return; }
+                int count = _value == 0 ? _count : Math.Min(_count, LongestRun);
+                if (_value > 0) { _to[_length++] = (byte)(0x80 | ((_value - 1) << 2) | (count - 1)); }
+                else if (count <= LongestShortGap) { _to[_length++] = (byte)(count - 1); }
+                else
+                {
+                    BinaryPrimitives.WriteUInt16BigEndian(_to[_length..], (ushort)(0x4000 | (count - 1)));
+                    _length += 2;
+                }
+
+                _count -= count;
+            }
+        }
+    }
 }

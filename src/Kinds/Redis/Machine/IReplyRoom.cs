@@ -9,6 +9,9 @@ public interface IReplyRoom
     /// <summary>The size of the largest reply that the door can provide room for.</summary>
     int MaxReplyBytes { get; }
 
+    /// <summary>The most bytes of earlier replies that are copied to a larger buffer. More are sent first.</summary>
+    int MaxMovedBytes => int.MaxValue;
+
     /// <summary>Raises <see cref="Bytes"/> to at least this length, if that needs no wait.</summary>
     bool TryGrow(long bytes);
 

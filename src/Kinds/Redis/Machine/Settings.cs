@@ -116,6 +116,12 @@ public static class Settings
     }.Concat(Tuning.Select(static setting => setting with { Level = FeatureLevel.ScriptCommands }))
         .ToFrozenDictionary(static setting => setting.Name, StringComparer.OrdinalIgnoreCase);
 
+    private static readonly (byte[] Name, Setting Setting)[] ByName =
+    [
+        .. Known.Values.OrderBy(static setting => setting.Name, StringComparer.Ordinal)
+            .Select(static setting => (Encoding.ASCII.GetBytes(setting.Name), setting)),
+    ];
+
     private enum Shape
     {
         Text,
@@ -161,12 +167,21 @@ public static class Settings
     {
         int begin = call.Reply.BeginArray();
         int count = 0;
-        foreach (Setting setting in Known.Values.OrderBy(static setting => setting.Name, StringComparer.Ordinal))
+        Span<bool> isAsked = stackalloc bool[ByName.Length];
+        isAsked.Clear();
+        for (int i = 2; i < call.Count; i++)
         {
-            byte[] name = Encoding.ASCII.GetBytes(setting.Name);
-            bool isAsked = false;
-            for (int i = 2; i < call.Count && !isAsked; i++) { isAsked = Glob.Matches(Encoding.Latin1.GetBytes(Encoding.Latin1.GetString(call[i]).ToLowerInvariant()), name); }
-            if (!isAsked || !Exists(call, setting)) { continue; }
+            byte[] pattern = Encoding.Latin1.GetBytes(Encoding.Latin1.GetString(call[i]).ToLowerInvariant());
+            for (int j = 0; j < ByName.Length; j++)
+            {
+                isAsked[j] = isAsked[j] || Glob.Matches(pattern, ByName[j].Name);
+            }
+        }
+
+        for (int i = 0; i < ByName.Length; i++)
+        {
+            (byte[] name, Setting setting) = ByName[i];
+            if (!isAsked[i] || !Exists(call, setting)) { continue; }
             call.Reply.Bulk(name);
             call.Reply.Bulk(Encoding.Latin1.GetBytes(setting.Name == Password
                 ? AccessCommands.ReadPassword(call.Data)

@@ -205,11 +205,12 @@ public sealed class StructureReader
     private bool TryRun(CommandSpec spec, ReplyWriter reply)
     {
         int begin = reply.Bytes.Length;
+        bool mayGrow = Room is not null && begin <= Room.MaxMovedBytes;
         while (true)
         {
             (long before, (int Found, int Missed) looks) = (_runner.ReplySize, Looks);
             _runner.MostReplyBytes = Room?.Bytes ?? MostReplyBytes;
-            if (!TryRunOnce(spec, reply, out long scratch))
+            if (!TryRunOnce(spec, reply, mayGrow, out long scratch))
             {
                 reply.Bytes.Truncate(begin);
                 reply.Allow(long.MaxValue);
@@ -231,7 +232,7 @@ public sealed class StructureReader
 
             reply.Bytes.Truncate(begin);
             Uncount(looks);
-            if (Room.TryGrow(begin + size) && (scratch == 0 || Room.TryTakeScratch(scratch))) { continue; }
+            if (mayGrow && Room.TryGrow(begin + size) && (scratch == 0 || Room.TryTakeScratch(scratch))) { continue; }
             (MissingBytes, MissingScratch) = ((int)size, scratch);
             return false;
         }
@@ -241,9 +242,9 @@ public sealed class StructureReader
         _repeated = (_data.Found - before.Found, _data.Missed - before.Missed);
 
     // Returns false if the command needs scratch memory that is not free.
-    private bool TryRunOnce(CommandSpec spec, ReplyWriter reply, out long scratch)
+    private bool TryRunOnce(CommandSpec spec, ReplyWriter reply, bool mayGrow, out long scratch)
     {
-        (_scratch, reply.Room) = (0, Room);
+        (_scratch, reply.Room) = (0, mayGrow ? Room : null);
         try
         {
             _runner.Run(_words, spec, reply);

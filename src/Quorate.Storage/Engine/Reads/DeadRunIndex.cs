@@ -47,8 +47,12 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
     {
         if (Runs is null || DeadRuns.Find(Runs, key, out _, out _) is not { Run: var run }) { return; }
         Runs = DeadRuns.Without(Runs, run);
-        Insert(new(run.Lower, key.ToArray()));
-        Insert(new([.. key, 0], run.Upper));
+        if (run.Lower is not [.., 0] || !AreNeighbors(run.Lower.AsSpan(..^1), key))
+        {
+            Insert(new(run.Lower, key.ToArray()));
+        }
+
+        if (!AreNeighbors(key, run.Upper)) { Insert(new([.. key, 0], run.Upper)); }
     }
 
     /// <summary>Returns the end of the run that contains the key, or else the key.</summary>
@@ -98,6 +102,10 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
             }
         }
     }
+
+    // A list that grows back into a run would leave an empty run between any two rows, and cursors would look up each.
+    private static bool AreNeighbors(ReadOnlySpan<byte> low, ReadOnlySpan<byte> high) =>
+        !low.IsEmpty && low.Length == high.Length && low[^1] + 1 == high[^1] && low[..^1].SequenceEqual(high[..^1]);
 
     // The caller holds the gate. If the reports are full, the next reader reports the run again.
     private bool Report(KeyRange run, ulong sequence)

@@ -48,6 +48,20 @@ public sealed class DeadRunTests : IDisposable
     }
 
     [Theory]
+    [InlineData(-1)]
+    [InlineData(1)]
+    public void Consecutive_rows_in_a_run_leave_no_runs_between_them(int step)
+    {
+        var index = new DeadRunIndex(static () => 0);
+        index.Found(new([1, 0], [1, 255]), sequence: 0, new(index, null, IsOwner: true));
+        index.Written([1, 128]);
+        long bytes = index.Runs!.Bytes;
+        for (int i = 1; i < 100; i++) { index.Written([1, (byte)(128 + (i * step))]); }
+
+        Assert.Equal(bytes, index.Runs!.Bytes);
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     [Trait("Category", "Slow")]

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
 
@@ -27,25 +28,41 @@ internal static class HyperLogLogCommands
     private static void Add(Call call)
     {
         if (!TryOpen(call, 1, out Entry entry)) { return; }
-        if (!entry.IsThere || HyperLogLog.IsSparse(ValueOf(entry))) { AddToSparse(call, entry); }
-        else { AddToDense(call, entry); }
+        byte[] changed = ArrayPool<byte>.Shared.Rent(HyperLogLog.DenseBytes);
+        if (!entry.IsThere) { AddToRegisters(call, entry, default); }
+        else if (HyperLogLog.IsSparse(ValueOf(entry))) { AddToSparse(call, entry, changed); }
+        else { AddToDense(call, entry, changed.AsSpan(0, HyperLogLog.DenseBytes)); }
+        ArrayPool<byte>.Shared.Return(changed);
     }
 
-    private static void AddToDense(Call call, Entry entry)
+    private static void AddToDense(Call call, Entry entry, Span<byte> changed)
     {
         ReadOnlySpan<byte> value = ValueOf(entry);
-        byte[]? changed = null;
-        for (int i = 2; i < call.Count; i++) { HyperLogLog.AddToDense(call[i], value, ref changed); }
-        if (changed is not null) { Store(call, entry, changed); }
-        call.Reply.Integer(changed is not null);
+        bool isChanged = false;
+        for (int i = 2; i < call.Count; i++) { HyperLogLog.AddToDense(call[i], value, changed, ref isChanged); }
+        if (isChanged) { Store(call, entry, changed); }
+        call.Reply.Integer(isChanged);
     }
 
-    private static void AddToSparse(Call call, Entry entry)
+    private static void AddToSparse(Call call, Entry entry, Span<byte> changed)
+    {
+        ReadOnlySpan<byte> value = ValueOf(entry);
+        if (call.Count != 3 || !HyperLogLog.TryAddToSparse(call[2], value, changed, out int length))
+        {
+            AddToRegisters(call, entry, value);
+            return;
+        }
+
+        if (length > 0) { Store(call, entry, changed[..length]); }
+        call.Reply.Integer(length > 0);
+    }
+
+    private static void AddToRegisters(Call call, Entry entry, ReadOnlySpan<byte> value)
     {
         Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
         registers.Clear();
         bool isChanged = !entry.IsThere;
-        if (entry.IsThere && !HyperLogLog.TryMerge(ValueOf(entry), registers))
+        if (entry.IsThere && !HyperLogLog.TryMerge(value, registers))
         {
             call.Refuse(Corrupt);
             return;

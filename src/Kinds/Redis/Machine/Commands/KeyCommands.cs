@@ -360,8 +360,9 @@ internal static class KeyCommands
         using var walk = new KeyWalk(call.Data, from: 0);
         while (walk.Next())
         {
-            if (call.Hides(walk.Key) || (!isAll && !Glob.Matches(call[1], walk.Key))) { continue; }
-            call.Reply.Bulk(walk.Key);
+            ReadOnlySpan<byte> key = walk.Key;
+            if (call.Hides(key) || (!isAll && !Glob.Matches(call[1], key))) { continue; }
+            call.Reply.Bulk(key);
             count++;
         }
 
@@ -388,19 +389,21 @@ internal static class KeyCommands
             }
 
             last = walk.Place;
-            if (call.Hides(walk.Key))
+            ReadOnlySpan<byte> key = walk.Key;
+            if (call.Hides(key))
             {
                 hidden++;
                 continue;
             }
 
             seen++;
-            bool isWanted = scan.Matches(walk.Key) && (scan.Type.IsEmpty || Ascii.EqualsIgnoreCase(scan.Type.Span, KeyTypes.Name(walk.Head.Type)));
-            if (isWanted) { keys.Add(call.Data.Memory.Copy(walk.Key)); }
+            bool isWanted = scan.Matches(key)
+                && (scan.Type.IsEmpty || Ascii.EqualsIgnoreCase(scan.Type.Span, KeyTypes.Name(walk.Head.Type)));
+            if (isWanted) { keys.Add(call.Data.Memory.Copy(key)); }
         }
 
         call.Reply.Array(2);
-        call.Reply.Bulk(next.ToString(CultureInfo.InvariantCulture));
+        call.Reply.BulkInteger((long)next);
         call.Reply.Array(keys.Count);
         foreach (byte[] key in keys) { call.Reply.Bulk(key); }
     }

@@ -73,6 +73,10 @@ internal record struct KeyHead
         return head;
     }
 
+    /// <summary>Reads only the <see cref="Deadline"/> of a record, which is faster if it has none.</summary>
+    public static long ReadDeadline(ReadOnlySpan<byte> record) =>
+        record is [var first, ..] && (first & Expires) == 0 ? 0 : Read(record, out _).Deadline;
+
     /// <summary>Reads it, and returns false if it is malformed.</summary>
     public static bool TryRead(ReadOnlySpan<byte> record, out KeyHead head, out int bodyOffset)
     {

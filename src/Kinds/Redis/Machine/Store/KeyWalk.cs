@@ -14,7 +14,6 @@ internal sealed class KeyWalk : IDisposable
     private int _last; // The last slot in the current shard. Only a draft has several.
     private ICursor _cursor;
     private bool _isBegun;
-    private KeyHead _head;
 
     /// <param name="data">The databases.</param>
     /// <param name="from">The least place.</param>
@@ -36,7 +35,7 @@ internal sealed class KeyWalk : IDisposable
     public ulong Place => ((ulong)StoreRows.SlotIn(_cursor.Key) << StoreRows.HashBits) | StoreRows.HashIn(_cursor.Key);
 
     /// <summary>What is known of it.</summary>
-    public KeyHead Head => _head;
+    public KeyHead Head => KeyHead.Read(_cursor.Head.Bytes, out _);
 
     /// <summary>A place of chance where there may be keys.</summary>
     public static ulong AnyPlace(Dataset data, Prng random)
@@ -85,9 +84,9 @@ internal sealed class KeyWalk : IDisposable
         {
             _isBegun = true;
             if (_last > 0 && !SkipOthers()) { return false; }
-            _head = KeyHead.Read(_cursor.Head.Bytes, out _);
-            _data.Cost += _cursor.Key.Length + _cursor.Head.Length;
-            if (_head.Deadline == 0 || _head.Deadline > _data.Clock) { return true; }
+            ValueHead record = _cursor.Head;
+            _data.Cost += _cursor.Key.Length + record.Length;
+            if (!_data.IsDue(KeyHead.ReadDeadline(record.Bytes))) { return true; }
         }
 
         return false;
