@@ -31,6 +31,7 @@ public sealed record RedisQueueWorkload() : RedisWorkload("queue")
     public override void Settle(SimCluster cluster)
     {
         if (CrossesSlots) { RunCalmly(cluster); }
+        else { WaitForSlowedJobs(cluster); }
         var random = new Prng(cluster.Seed).Split(Shard.Value);
         SimNode[] members = [.. MembersOf(cluster, Shard)];
         int left = 0;

@@ -115,13 +115,16 @@ public abstract record RedisWorkload : SimWorkload
     /// <summary>Runs the clients on a healed cluster, where every command must succeed.</summary>
     private protected void RunCalmly(SimCluster cluster)
     {
-        // A replica refuses writes while its flush is far behind.
-        cluster.RunUntil(static c => !c.Nodes.Any(static node => node.HasSlowedJob), TimeSpan.FromMinutes(2));
+        WaitForSlowedJobs(cluster);
         _calmNodes = PositionsIn(cluster);
         cluster.Run(CalmSpan, this);
         _calmNodes = null;
         cluster.Transactions?.Drain(EndsWithin);
     }
+
+    /// <summary>Lets slowed jobs end, because a replica refuses writes while its flush is far behind.</summary>
+    private protected static void WaitForSlowedJobs(SimCluster cluster) =>
+        cluster.RunUntil(static c => !c.Nodes.Any(static node => node.HasSlowedJob), TimeSpan.FromMinutes(2));
 
     private int[] PositionsIn(SimCluster cluster) => [.. MembersOf(cluster, Shard).Select(static node => node.Index)];
 
