@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Doors.Common;
 using Quorate.Fixtures;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
@@ -49,18 +50,58 @@ public sealed class ClosedClientTests
     }
 
     [Fact]
-    public async Task A_pop_takes_nothing_that_arrives_while_the_cluster_delays_its_first_attempt()
+    public async Task A_pop_takes_an_element_that_the_replica_does_not_show_yet()
     {
         await _observer.Do("SET {a}other 1");
-        var pushed = new CommandBatch();
-        pushed.Add(RespClient.Words("RPUSH a job"));
-        var command = new ByteWriter();
-        pushed.Write(command, database: 0, protocol: 2, isTransaction: false);
-        _node[1].BeforeLinearizableRead =
-            () => _node[1].ProposeAsync(FakeNode.Shard, command.WrittenMemory).AsTask().GetAwaiter().GetResult();
+        PushBeforeNextRead();
         await SendAndCloseAsync("BRPOP a 0", "SET later 1");
-        _node[1].BeforeLinearizableRead = null;
-        Assert.Equal(":1 :0", await _observer.DoTogether("LLEN a", "EXISTS later"));
+        Assert.Equal(":0 :1", await _observer.DoTogether("LLEN a", "EXISTS later"));
+    }
+
+    [Fact]
+    public async Task A_pop_runs_although_the_input_window_has_delayed_it()
+    {
+        await _observer.Do("RPUSH a job");
+        var window = new InputWindow(1024, new FakeTime());
+        window.Open("", 4096, static () => { }).TryReceive(1000);
+        InputWindow.Turn turn = window.Open("", 4096, static () => { });
+        turn.TryReceive(1000);
+        turn.NoteClientEnded();
+        Assert.True(turn.IsAbandoned);
+        var worker = new RespClient(_door, gone: new(canceled: true));
+        worker.Session.Output.Client.Input = turn;
+        Assert.Equal("*2 $1 a $3 job", await worker.Do("BRPOP a 0"));
+    }
+
+    [Theory]
+    [InlineData("BRPOP a 0")]
+    [InlineData("XREAD BLOCK 0 STREAMS {a}stream 0")]
+    public async Task A_close_does_not_cancel_the_first_attempt_at_another_member(string command)
+    {
+        await _observer.DoTogether("RPUSH a job", "XADD {a}stream * name job");
+        using var gone = new CancellationTokenSource();
+        var node = new PartNode(_node, _door) { Away = { new(3) }, BeforeAsk = _ => gone.CancelAsync() };
+        var worker = new RespClient(new(node, new(), "cache", RedisKind.Machine.Id), gone: gone.Token);
+        Assert.EndsWith("$3 job", await worker.Do(command));
+        Assert.True(gone.IsCancellationRequested);
+    }
+
+    [Theory]
+    [InlineData("BRPOP a 0", true)]
+    [InlineData("BRPOP b a 0", false)]
+    public async Task A_pop_behind_a_limit_is_not_given_up_on_a_guess(string pop, bool lags)
+    {
+        await _observer.Do(lags ? "SET {a}other 1" : "RPUSH a job");
+        if (lags) { PushBeforeNextRead(); }
+        var worker = new RespClient(_door, gone: new(canceled: true));
+        _node.Limit(requests: 1);
+        _door.Throttle.Count(requests: 2);
+        ValueTask taken = LimitedCommands.TakeAsync(
+            worker.Session, RespClient.Words(pop), mayWait: true, TestContext.Current.CancellationToken);
+        _node.Limit();
+        _node.Clock.Pass(TimeSpan.FromSeconds(1));
+        await taken;
+        Assert.Equal("*2 $1 a $3 job", await worker.DoTogether());
     }
 
     [Theory]
@@ -90,6 +131,20 @@ public sealed class ClosedClientTests
         _node[1].Outcome = RequestOutcome.NoLeader;
         await SendAndCloseAsync("SET a 1", "PING", "SET b 1");
         Assert.Equal(":0", await _observer.Do("EXISTS b"));
+    }
+
+    // Acts as a replica that lags: only a linearizable read shows the element.
+    private void PushBeforeNextRead()
+    {
+        var pushed = new CommandBatch();
+        pushed.Add(RespClient.Words("RPUSH a job"));
+        var command = new ByteWriter();
+        pushed.Write(command, database: 0, protocol: 2, isTransaction: false);
+        _node[1].BeforeLinearizableRead = () =>
+        {
+            _node[1].BeforeLinearizableRead = null;
+            _node[1].ProposeAsync(FakeNode.Shard, command.WrittenMemory).AsTask().GetAwaiter().GetResult();
+        };
     }
 
     // The client closed long ago. Like a connection, this stops when the session ends.

@@ -80,6 +80,9 @@ public sealed class MixedPipelineTests
     [Theory]
     [InlineData("LRANGE jobs 0 -1", "*0")]
     [InlineData("BRPOP jobs 0.001", "*-1")]
+    [InlineData("LLEN jobs", ":0")]
+    [InlineData("LPOP jobs", "$-1")]
+    [InlineData("DEL jobs", ":0")]
     public async Task A_blocked_client_gets_a_pushed_element_before_the_next_command_runs(string next, string reply)
     {
         var listeners = new ShardListeners();
@@ -89,6 +92,19 @@ public sealed class MixedPipelineTests
         await Eventually.TrueAsync(() => worker.Session.Blocking.IsWaiting);
         Assert.Equal($":1 {reply}", await new RespClient(door).DoTogether("LPUSH jobs job", next));
         Assert.Equal("*2 $4 jobs $3 job", await popped);
+    }
+
+    [Fact]
+    public async Task Pushes_for_a_blocked_client_share_one_log_command()
+    {
+        var worker = new RespClient(_door);
+        Task<string> popped = worker.Do("BRPOP jobs 0");
+        await Eventually.TrueAsync(() => worker.Session.Blocking.IsWaiting);
+        int before = _node.Proposals;
+        await _client.DoTogether(Repeat(50, "SADD queues jobs", "LPUSH jobs job"));
+        Assert.Equal(1, _node.Proposals - before);
+        Assert.True(_door.Blocked.TryUnblock(worker.Session.Id, isError: false));
+        await popped;
     }
 
     [Theory]

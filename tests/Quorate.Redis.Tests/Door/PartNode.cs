@@ -25,6 +25,9 @@ internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClien
     /// <summary>The requests that have been answered, with their answers.</summary>
     public List<(ShardRequest Request, ProposeResult Answer)> Answered { get; } = [];
 
+    /// <summary>Runs before the other node gets a request.</summary>
+    public Func<ShardRequest, Task>? BeforeAsk { get; set; }
+
     /// <summary>Delays the answer to a request.</summary>
     public Func<ShardRequest, Task>? Delay { get; set; }
 
@@ -54,6 +57,7 @@ internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClien
     public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default)
     {
         lock (Asked) { Asked.Add(question); }
+        if (BeforeAsk is { } before) { await before(question); }
         ProposeResult answer = await other.AnswerAsync(question.Shard, question.Body, cancellationToken);
         lock (Answered) { Answered.Add((question, answer)); }
         if (Delay is { } delay) { await delay(question); }

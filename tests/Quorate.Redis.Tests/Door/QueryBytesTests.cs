@@ -68,8 +68,19 @@ public sealed class QueryBytesTests
         all.Level = level;
         var node = new PartNode(all, holder) { Away = { new(3) }, Level = level };
 
+        // A client waits at the other member only if its first attempt has found nothing.
+        bool blocks = pipeline.StartsWith("BLPOP", StringComparison.Ordinal) || pipeline.Contains("BLOCK");
+        node.BeforeAsk = request => (blocks ? (QueryCode?)request.Body.Span[0] : null) switch
+        {
+            QueryCode.Run => new RespClient(holder).DoTogether("RENAME {a}list {a}list2", "RENAME {a}s {a}s2"),
+            QueryCode.Wait or QueryCode.WaitAsClient =>
+                new RespClient(holder).DoTogether("RENAME {a}list2 {a}list", "RENAME {a}s2 {a}s"),
+            _ => Task.CompletedTask,
+        };
+
         await new RespClient(KeyspaceOn(node)).DoTogether(pipeline.Split('|'));
 
+        node.Answered.RemoveAll(call => blocks && call.Request.Body.Span[0] == (byte)QueryCode.Run);
         string[] sent = [.. node.Answered.Where(static call => call.Request.Door == "redis").SelectMany(Describe)];
         Assert.Equal(expected, sent);
     }

@@ -64,6 +64,12 @@ internal sealed class SessionAudit(RedisSession session)
         Inspect(batch);
     }
 
+    /// <summary>Forgets the last commands of the batch, which will run in later batches.</summary>
+    public void ForgetLast(int count)
+    {
+        if (_specs is { Count: > 0 }) { _specs.RemoveRange(_specs.Count - count, count); }
+    }
+
     /// <summary>Takes the reply to EXEC, which is empty if the outcome is unknown.</summary>
     public void EndTransaction(ReadOnlySpan<byte> reply)
     {

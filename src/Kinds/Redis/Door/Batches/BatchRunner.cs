@@ -145,7 +145,6 @@ internal sealed class BatchRunner(RedisSession session, ReplyWriter reply)
             if (_batch.IsPolling && NeedsPoolThread) { await default(PoolThread); }
             bool usesView = !_batch.IsWriting || (_batch.IsPolling && Views.FindsNothing(shard));
             if (usesView && _batch.TryReturnBlockingPops()) { continue; }
-            if (usesView && _batch.IsWriting) { session.Blocking.NoteSeemsEmpty(); }
             RouteResult result = usesView ? RouteResult.NeedsView : RouteResult.NeedsLog;
 
             // 3. Read from a view. A GET ends here.

@@ -25,6 +25,7 @@ internal sealed class PendingBatch(RedisSession session)
     private bool _callsUnloadedScript; // Whether only EVAL has sent a script of the batch, so that a shard may lack it.
     private bool _hasUnnotedScripts; // Whether the keyspace was unsharded when a script was added.
     private bool _hasBudgetedReads;
+    private bool _wakesClients; // Whether it pushes to a key for which a client of this member waits.
     private (int All, int Consecutive) _riding; // Reads among the batch's writes.
 
     /// <summary>The commands that have not run yet.</summary>
@@ -102,7 +103,8 @@ internal sealed class PendingBatch(RedisSession session)
         if (!ridesAlong && IsWriting == isRead) { return false; }
         if (Commands.Length + words.Length > budgets.BatchBytes) { return false; }
         if (HasTransactions && IsScattered) { return false; }
-        if ((spec.Flags & CommandFlags.Blocking) != 0 && IsWriting && HasWaiters(spec, words)) { return false; }
+        bool mayOvertake = (spec.Flags & CommandFlags.Blocking) != 0 || (_wakesClients && !IsPush(spec));
+        if (mayOvertake && IsWriting && HasWaiters(spec, words)) { return false; }
         _riding = ridesAlong ? (_riding.All + 1, _riding.Consecutive + 1) : (_riding.All, 0);
         Add(spec, words, IsWriting);
         return true;
@@ -148,6 +150,7 @@ internal sealed class PendingBatch(RedisSession session)
         }
 
         _hasBudgetedReads |= spec.RidesUnderBudget;
+        _wakesClients = _wakesClients || (_keyspace.Blocked.HasAny && IsPush(spec) && HasWaiters(spec, words));
         ReturnsData = ReturnsData || ReplyLimit.Concerns(spec, words);
         IsPolling = spec.IsPoll
             ? IsPolling || _specs.Count == 0
@@ -277,11 +280,13 @@ internal sealed class PendingBatch(RedisSession session)
         _specs.Clear();
         if (_specs.Capacity > session.Output.Client.KeptBytes / sizeof(long)) { _specs.Capacity = 0; }
         (_riding, ReturnsData, _hasBudgetedReads, HasBlockingPops) = (default, false, false, false);
-        (IsBrief, IsPolling, HasScripts, _hasUnnotedScripts) = (true, false, false, false);
+        (IsBrief, IsPolling, HasScripts, _hasUnnotedScripts, _wakesClients) = (true, false, false, false, false);
     }
 
     /// <summary>Forgets what <see cref="Clear"/> keeps from one step to the next.</summary>
     public void End() => (HasTransactions, Receivers) = (false, null);
+
+    private static bool IsPush(CommandSpec spec) => spec.Name is "lpush" or "rpush" or "zadd" or "zincrby";
 
     private bool MayRide(CommandSpec spec, Arguments words)
     {
@@ -305,6 +310,7 @@ internal sealed class PendingBatch(RedisSession session)
         _returned?.ForEach(last.Add);
         _returned = last;
         _specs.RemoveRange(_specs.Count - count, count);
+        session.Audit.ForgetLast(count);
     }
 
     /// <summary>A batch that is set aside while its steps run. It is itself a step if a split has divided it.</summary>

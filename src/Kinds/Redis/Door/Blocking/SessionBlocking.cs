@@ -19,45 +19,18 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
     // Other members do not report a SET, which ends the wait of a consumer if it replaces its stream.
     private const int ConsumerPollMilliseconds = 2000;
 
-    private const int HalfCloseMilliseconds = 250;
-
     private readonly RedisKeyspace _keyspace = session.Keyspace;
     private readonly ByteWriter _bytes = reply.Bytes;
     private bool _isPopping; // Whether the current command takes what it finds.
-    private bool _awaitsData; // Whether it has found nothing.
-    private bool _seemsEmpty; // Whether this member's replica had nothing for it.
 
     /// <summary>True while the client waits in a queue of this member.</summary>
     public bool IsWaiting { get; private set; }
 
-    /// <summary>
-    /// True if the client has closed while its blocking pop waits for data. The pop must then take nothing. A replica
-    /// may lag, so its word counts only if the cluster takes long to answer.
-    /// </summary>
-    public bool GivesUpPop => _isPopping && (IsInputAbandoned || (session.Gone.IsCancellationRequested && (_awaitsData
-        || (_seemsEmpty && _keyspace.Scheduler.CoarseMilliseconds - session.ReceivedAt > HalfCloseMilliseconds))));
+    /// <summary>True if an attempt or a linearizable read has shown that the current command has to wait.</summary>
+    public bool AwaitsData { get; set; }
 
-    // Nobody knows what the keys held when such input arrived.
-    private bool IsInputAbandoned => session.Output.Client.Input is { IsAbandoned: true };
-
-    /// <summary>Notes that this member's replica has nothing for the polls of the batch.</summary>
-    public void NoteSeemsEmpty() => _seemsEmpty = _isPopping;
-
-    /// <summary>Notes that a command has to wait for the keyspace's limits. A pop may then wait for data too.</summary>
-    public void NoteDelay(Arguments words)
-    {
-        if (session.Transaction.IsOpen || CommandTable.Resolve(words) is not { IsPoll: true } spec
-            || !spec.Takes(words.Count) || WaitTime.Of(spec, words) is null)
-        {
-            return;
-        }
-
-        var pop = new CommandBatch();
-        pop.Add(words);
-        _awaitsData = !KeyRouting.TryFindShard(_keyspace, words, out KeyspaceGroup group, out _, out _)
-            || _keyspace.IsRemote(group.Shard)
-            || _keyspace.PollProbe.FindsNothing(group.Shard, pop, [spec], session.Database);
-    }
+    /// <summary>True if the client has closed while its pop waits for data. The pop must then take nothing.</summary>
+    public bool GivesUpPop => _isPopping && AwaitsData && session.Gone.IsCancellationRequested;
 
     /// <summary>Takes a command that may wait. Within a pipeline, the first attempt of a pop joins the batch.</summary>
     /// <param name="spec">The command.</param>
@@ -65,13 +38,13 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
     /// <param name="isFollowed">True if the client has sent more behind it.</param>
     /// <param name="mayJoin">False if it must run by itself.</param>
     public ValueTask TakeAsync(CommandSpec spec, Arguments words, bool isFollowed, bool mayJoin) =>
-        mayJoin && spec.IsPoll && (isFollowed || session.Batch.Count > 0) && !_awaitsData && !IsInputAbandoned
+        mayJoin && spec.IsPoll && (isFollowed || session.Batch.Count > 0) && !AwaitsData
         && session.Batch.TryAddBlockingPop(spec, words)
             ? default
-            : RunAsync(spec, words, isFollowed);
+            : RunAsync(spec, words);
 
     // Runs the commands before this one, then this one, and sends its reply.
-    private async ValueTask RunAsync(CommandSpec spec, Arguments words, bool isFollowed)
+    private async ValueTask RunAsync(CommandSpec spec, Arguments words)
     {
         BatchRunner runner = session.Runner;
         await session.FinishBatchAsync().ConfigureAwait(false);
@@ -112,8 +85,8 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             bool isRemote = KeyRouting.TryFindShard(_keyspace, words, out KeyspaceGroup group, out _, out _)
                 && _keyspace.IsRemote(group.Shard);
 
-            // A close cancels the wait at another member, even before its first attempt.
-            if (isRemote && !(isFirst && _isPopping && (isFollowed || session.Gone.IsCancellationRequested)))
+            // A close cancels the wait at another member, so the first attempt is sent as an ordinary command.
+            if (isRemote && !isFirst)
             {
                 waiter.Dispose(); // No client here may wait for this one to take its turn.
                 if (!await WaitElsewhereAsync(words, Left).ConfigureAwait(false)) { return; }
@@ -138,7 +111,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
 
             long left = Left();
             if (!WaitTime.FoundNothing(_bytes.Written) || left <= 0) { break; }
-            _awaitsData = true;
+            AwaitsData = true;
             if (isRemote) { continue; }
 
             // What was answered so far must not wait for this.
@@ -165,7 +138,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
         }
 
         if (GivesUpPop && _bytes.Written.StartsWith("-"u8)) { session.IsClosing = true; }
-        (_isPopping, _awaitsData, _seemsEmpty) = (false, false, false);
+        (_isPopping, AwaitsData) = (false, false);
         BatchStatistics.NoteCommand(session, spec, words, microseconds, _bytes.Written);
         session.Send();
         waiter.Dispose(); // The next client in the queue must not wait for this one to read.

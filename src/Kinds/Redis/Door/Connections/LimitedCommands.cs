@@ -30,12 +30,15 @@ internal static class LimitedCommands
             if (turn.MustWait)
             {
                 if (!await TryFinishAsync(session, words).ConfigureAwait(false)) { return; }
-                session.Blocking.NoteDelay(words);
+
+                // A worker that dies during the delay must not take a job that arrives meanwhile.
+                session.Blocking.AwaitsData = await PopCheck.MustWaitAsync(session, words).ConfigureAwait(false);
                 await throttle.WaitAsync(turn, stops).ConfigureAwait(false);
             }
         }
 
         await session.TakeAsync(words).ConfigureAwait(false);
+        session.Blocking.AwaitsData = false; // The session may have refused the pop.
     }
 
     // Clients close a connection whose PING is late.
