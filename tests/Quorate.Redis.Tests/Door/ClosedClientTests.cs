@@ -109,7 +109,8 @@ public sealed class ClosedClientTests
     [InlineData(true, "early")]
     public async Task A_pop_that_closes_behind_a_limit_takes_only_what_was_there(bool hasElement, string reply)
     {
-        if (hasElement) { await _observer.Do("LPUSH a early"); }
+        // A view cannot answer for a shard that has never been written.
+        await _observer.Do(hasElement ? "LPUSH a early" : "SET {a}other 1");
         using var gone = new CancellationTokenSource();
         var worker = new RespClient(_door, gone: gone.Token);
         _node.Limit(requests: 1);
