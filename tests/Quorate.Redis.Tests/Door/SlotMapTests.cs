@@ -91,6 +91,31 @@ public sealed class SlotMapTests
         Assert.StartsWith(":", await old.Do("DBSIZE"), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_connection_that_has_sent_a_key_of_another_master_scans_all_keys(bool isPipelined)
+    {
+        await BeginAsync();
+        RespClient client = _cluster.Connect(1, isCluster: true);
+        string[] own = await ListAsync("KEYS *");
+        string other = Enumerable.Range(0, Keys).Select(static i => $"k{i}").Except(own).First();
+        string[] routed = [.. own.Select(static key => $"GET {key}")];
+        await client.DoTogether([.. routed, "PUBLISH b 1", "EVAL return(1) 0", "CONFIG GET timeout"]);
+        Assert.Equal(own, await ListAsync("SCAN 0 COUNT 100"));
+
+        string replies = await client.DoTogether([.. isPipelined ? routed : [], $"INCR {other}"]);
+        Assert.EndsWith(":2", replies, StringComparison.Ordinal);
+        Assert.Equal(Keys, (await ListAsync("SCAN 0 COUNT 100")).Length);
+        Assert.Equal(own, await ListAsync("KEYS *"));
+
+        await client.Do("CLUSTER SLOTS");
+        Assert.Equal(own, await ListAsync("SCAN 0 COUNT 100"));
+
+        async Task<string[]> ListAsync(string listing) =>
+            [.. Regex.Matches(await client.Do(listing), @"k\d+").Select(static key => key.Value).Order()];
+    }
+
     [Fact]
     public async Task A_new_member_gets_slots()
     {

@@ -231,6 +231,9 @@ internal sealed class RedisSession
     /// <summary>True if the client has asked which member has which slots. It is then redirected to masters.</summary>
     public bool FollowsMap { get; set; }
 
+    /// <summary>True if the client has sent a key of another master, so it lacks the current slot map.</summary>
+    public bool HasMisrouted { get; set; }
+
     /// <summary>True if the client listens to a channel or a pattern.</summary>
     public bool IsSubscribed => Subscriptions.HasAny;
 

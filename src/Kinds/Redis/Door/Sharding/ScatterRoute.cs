@@ -39,6 +39,7 @@ internal sealed class ScatterRoute(RedisSession session, ReplyWriter reply, LogR
             User = session.Access.Caller,
             Map = redirects ? map : null,
             Listed = lists && map is not null ? map.ListedShards(keyspace) : keyspace.Groups,
+            ScansAll = session is { HasMisrouted: true, FollowsMap: false },
             ObjectionToListing = lists && map is not null ? spec => map.ObjectionToListing(session, spec) : null,
             SendsSlots = KeyRouting.SendsSlots(_keyspace),
         };

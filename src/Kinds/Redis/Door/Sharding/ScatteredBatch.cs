@@ -37,6 +37,9 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
     /// <summary>The shards that the commands with <see cref="CommandTraits.ListsKeys"/> cover.</summary>
     public ImmutableArray<KeyspaceGroup> Listed { get; init; } = keyspace.Groups;
 
+    /// <summary>True if SCAN covers all shards, and not only <see cref="Listed"/>.</summary>
+    public bool ScansAll { get; init; }
+
     /// <summary>See <see cref="ClusterMap.ObjectionToListing"/>.</summary>
     public Func<CommandSpec, string?>? ObjectionToListing { get; init; }
 
@@ -54,6 +57,8 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
 
     /// <summary>The part of each shard that has commands to run.</summary>
     public IEnumerable<ShardBatch> Parts => _nextPage is null ? _parts.Values : _parts.Values.Append(_nextPage);
+
+    private ImmutableArray<KeyspaceGroup> Scanned => ScansAll ? keyspace.Groups : Listed;
 
     /// <summary>The slot whose shard runs the whole command, or a negative number if there is none.</summary>
     public static int SlotOf(CommandSpec spec, Arguments words)
@@ -167,7 +172,7 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
     private void AddToPage(ScanPage page, ReadOnlySpan<byte> reply)
     {
         _nextPage = null;
-        if (!page.Add(reply) || Listed.FirstOrDefault(shard => shard.Slots.First > page.Slot) is not
+        if (!page.Add(reply) || Scanned.FirstOrDefault(shard => shard.Slots.First > page.Slot) is not
             { Slots.First: > 0 } next)
         {
             return;
@@ -217,7 +222,7 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
     private void AddScan(CommandSpec spec, Arguments words)
     {
         var page = new ScanPage(words) { Slot = CommandSlot.OfCursor(words[1]) };
-        if (words[1] is [(byte)'0'] && Listed[0].Slots.First > 0) { words = page.ContinueAt(Listed[0].Slots.First); }
+        if (words[1] is [(byte)'0'] && Scanned[0].Slots.First is > 0 and var first) { words = page.ContinueAt(first); }
         AddPiece(spec, words, keyspace.GroupOf(page.Slot));
         _commands.Add(new(SpreadForm.Cursor, 1) { Page = page });
     }
