@@ -135,6 +135,9 @@ internal sealed class RedisDestination(IReadOnlyList<RedisServer> servers, Actio
         int slot = SlotOf(cursor);
         int following = Array.Find(_firstSlots, first => first > slot);
         (string next, byte[][] keys) = link.Scan(cursor == "0" ? "00" : cursor);
+
+        // A page may continue in the following shards, which later pages cover again.
+        if (following > 0) { keys = Array.FindAll(keys, key => KeySlot.Of(key) < following); }
         bool leavesShard = next == "0" || (following > 0 && SlotOf(next) >= following);
         return (leavesShard ? CommandSlot.CursorAt(following).ToString(CultureInfo.InvariantCulture) : next, keys);
 
