@@ -37,7 +37,7 @@ public sealed partial class FolderTests
 
     [Fact]
     public void Only_projects_with_cycles_are_exempt() =>
-        Assert.Empty(Tangled.Where(static project => CyclesIn(project).Length == 0));
+        Assert.DoesNotContain(Tangled, static project => CyclesIn(project).Length == 0);
 
     [Theory]
     [InlineData("using P.Top; namespace P.Low; class Low(Top top);", true)]

@@ -29,7 +29,8 @@ public sealed class DeterminismTests
 
     // Readers of an engine run on other threads than its one writer (Engine/DESIGN.md): publishing a pointer to them and
     // counting who still reads a file are the only uses, and they do not change what any of them sees. Machines on
-    // different loops share the counter of KeyCacheMemory, which decides only how a key is found.
+    // different loops share the counter of KeyCacheMemory, which decides only how a key is found. Redis' interpreters
+    // share CompiledScripts, which decides only whether a script is compiled again.
     private static readonly (string Assembly, string Type)[] Exceptions =
     [
         ("Quorate.Storage", "System.Threading.Volatile"),
@@ -38,6 +39,7 @@ public sealed class DeterminismTests
         ("Quorate.Storage", "System.Threading.Lock"),
         ("Quorate.StateMachines", "System.Threading.Volatile"),
         ("Quorate.StateMachines", "System.Threading.Interlocked"),
+        ("Quorate.Redis.Machine", "System.Threading.Monitor"),
     ];
 
     public static TheoryData<string> Deterministic =>
