@@ -68,4 +68,7 @@ public static partial class FeatureLevel
 
     /// <summary>Redis subscribers and tracking clients stay connected when they move to another member.</summary>
     public const int RedisMovingListeners = SixthRelease;
+
+    /// <summary>A short range of a long Redis list is read by lookups instead of a cursor.</summary>
+    public const int ListLookups = SixthRelease;
 }

@@ -35,8 +35,16 @@ public sealed class KindMemoryTests
         {
             foreach (KindConnection one in silent) { await one.SendAsync(kind.Reads(8)); }
             await Eventually.TrueAsync(
-                () => _memory.Taken + _memory.Overdrawn > Budget / 4
-                    || (kind.HasVolumes && silent.All(static one => one.HasInput)),
+                () =>
+                {
+                    if (_memory.Taken + _memory.Overdrawn > Budget / 4) { return true; }
+                    if (!silent.All(static one => one.HasInput)) { return false; }
+                    if (kind.HasVolumes) { return true; }
+
+                    // If the sockets fill up just at the end of a message, the server holds none. That must not last.
+                    foreach (KindConnection one in silent) { one.SkipInput(); }
+                    return false;
+                },
                 "use of the budget, or a streamed reply to every client");
             for (int round = 0; round < 8; round++)
             {

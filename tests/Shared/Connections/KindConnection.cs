@@ -86,6 +86,9 @@ internal sealed class KindConnection(int port) : IDisposable
         return bytes;
     }
 
+    /// <summary>Discards the bytes that have arrived. There must be some.</summary>
+    public void SkipInput() => _stream!.Socket.Receive(new byte[_stream.Socket.Available]);
+
     /// <summary>Reads a line, and returns it without its CR LF.</summary>
     public async Task<string> ReadLineAsync()
     {

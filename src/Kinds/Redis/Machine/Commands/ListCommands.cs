@@ -106,10 +106,14 @@ internal static class ListCommands
     private static void ReplyRange(Call call, ElementList list, long from, long count, bool isBackwards = false)
     {
         call.Reply.Array(count);
-        if (list.IsFasterByIndex(count))
+        for (bool isByIndex = list.IsFasterByIndex(count); isByIndex && count > 0; from += isBackwards ? -1 : 1)
         {
-            for (long i = 0; i < count; i++) { call.Reply.Bulk(list[isBackwards ? from - i : from + i]); }
-            return;
+            ReadOnlySpan<byte> element = list[from];
+            call.Reply.Bulk(element);
+            if (--count == 0) { return; }
+
+            // A view keeps all that it has looked up in memory, whereas a cursor keeps only its current row.
+            isByIndex = element.Length <= Entry.MostKept;
         }
 
         using var walk = new ElementList.Walk(list, from, isBackwards);

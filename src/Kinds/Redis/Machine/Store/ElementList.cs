@@ -50,7 +50,8 @@ internal sealed class ElementList
     }
 
     /// <summary>True if this many neighbors are found faster one by one, through caches, than by a cursor.</summary>
-    public bool IsFasterByIndex(long count) => _runs is not null && count <= MaxLookups && _data.Draft is null;
+    public bool IsFasterByIndex(long count) =>
+        _runs is not null && count <= MaxLookups && _data.Draft is null && _data.Level >= FeatureLevel.ListLookups;
 
     /// <summary>Adds an element at one of the ends.</summary>
     public void Push(ReadOnlySpan<byte> element, bool atHead) => Insert(atHead ? 0 : Count, element);
