@@ -23,7 +23,9 @@ public sealed partial class KindNameTests
         "src/Quorate.Client/Transactions/RedisPart.Commands.cs",
         "src/Quorate.Client/Transactions/RedisPart.cs",
         "src/Quorate.Client/Transactions/RedisWrites.cs",
-        "src/Quorate.Core/FeatureLevel.cs", // The levels of all kinds form one sequence.
+        "src/Quorate.Core/FeatureLevel.Fifth.cs", // The levels of all kinds form one sequence.
+        "src/Quorate.Core/FeatureLevel.Sixth.cs",
+        "src/Quorate.Core/FeatureLevel.cs",
         "src/Quorate.Server/Doors/DoorTable.cs",
         "src/Quorate.Simulation/Runs/SimKinds.cs",
         "src/Quorate.Templates/templates/aspire/AppHost/Program.cs", // These two are a user's application.
