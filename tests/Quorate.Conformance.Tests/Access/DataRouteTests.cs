@@ -155,8 +155,12 @@ public sealed partial class DataRouteTests(ProtectedServer server) : IClassFixtu
         string condition =
             kind == "etcd" ? $$"""{"key":"{{key}}","value":"1"}""" : $$"""{"read":["GET","{{key}}"],"equals":1}""";
         string[] login = administrator.Split(':');
+
+        // The console does not count a transaction that only reads.
+        string write = kind == "etcd" ? $"""["delete","{key}"]""" : $"""["DEL","{key}"]""";
         string body = $$"""
-            {"parts":[{"keyspace":"{{keyspace}}","user":"{{login[0]}}","password":"{{login[1]}}","if":[{{condition}}]}]}
+            {"parts":[{"keyspace":"{{keyspace}}","user":"{{login[0]}}","password":"{{login[1]}}",
+              "if":[{{condition}}],"then":[{{write}}]}]}
             """;
         string page = "";
         await Eventually.HoldsAsync(async () =>
