@@ -24,7 +24,7 @@ start_ours() {
   for ((i = 0; i < $1; i++)); do
     local client="http://127.0.0.1:$((port + i))" peer="http://127.0.0.1:$((port + 10 + i))"
     "${quorate[@]}" start --name "n$i" --data-dir "$work/ours-$1-$i" --listen-client-urls "$client" --listen-peer-urls "$peer" \
-      --initial-advertise-peer-urls "$peer" --initial-cluster "$cluster" --redis-listen "127.0.0.1:$((ours + i))" --keyspace-listen "big=redis+cluster://127.0.0.1:$((spread + i))" >>"$work/ours-$1-$i.log" 2>&1 &
+      --initial-advertise-peer-urls "$peer" --initial-cluster "$cluster" --redis-listen "127.0.0.1:$((ours + i))" --keyspace-listen "big=${scheme:-redis+cluster}://127.0.0.1:$((spread + i))" >>"$work/ours-$1-$i.log" 2>&1 &
     pids+=($!)
   done
 }
@@ -118,7 +118,7 @@ programs() {
 shards() {
   local test round pipeline before
   local -A costs
-  start_ours 1
+  scheme=redis start_ours 1 # A cluster port would keep the order of a pipeline only within each slot.
   retry quorate keyspace create big --kind redis --groups 8 --auto-split off --endpoints "http://127.0.0.1:$port"
   wait_answer "$spread"
   run "$spread" set 16 >/dev/null
