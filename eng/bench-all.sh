@@ -9,8 +9,10 @@ cd "$(dirname "$0")/.."
 
 page() { printf '\n## eng/bench-%s.sh %s\n\n' "$1" "${*:2}" && "eng/bench-$1.sh" "${@:2}"; }
 
-page redis 60000 5 "programs-1 programs-3 1 3 memory shards"
-page redis-commands --modes loads,alone,pipelined,mixed
+page redis 30000 5 "programs-1 programs-3"
+page redis-commands --only common --modes loads,pipelined --rounds 5 --worst 14
+page redis 60000 5
+page redis 20000 5 shards
 CLIENTS="1 64" page etcd 1 3 "1 3"
 page groups 4
 [ -n "${KAFKA_HOME:-}" ] || printf '\n%s\n' "Apache Kafka is not measured, because KAFKA_HOME is not set."
