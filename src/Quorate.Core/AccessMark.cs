@@ -7,9 +7,11 @@ namespace Quorate.Core;
 /// keyspace receives copies of them through its own log, so that it can authorize requests locally. Immutable.
 /// </summary>
 /// <param name="Sequence">The number of updates that the keyspace has applied.</param>
-/// <param name="Digest">A hash of the current copy, computed by the member that proposed it.</param>
+/// <param name="Digest">
+/// A hash of the users and permissions last received, computed by the member that proposed it.
+/// </param>
 /// <param name="IsLocked">
-/// True if that copy has the cluster-wide lock, which closes every keyspace to anonymous clients.
+/// True if they include the cluster-wide lock, a setting that makes every keyspace reject anonymous clients.
 /// </param>
 public sealed record AccessMark(ulong Sequence, UInt128 Digest, bool IsLocked)
 {
@@ -22,7 +24,9 @@ public sealed record AccessMark(ulong Sequence, UInt128 Digest, bool IsLocked)
     /// </summary>
     public bool RequiresLogin { get; init; }
 
-    /// <summary>A hash of each part of the copy, so that the next update can omit the unchanged parts.</summary>
+    /// <summary>
+    /// The user data is divided into parts. This lists their hashes, so that an update can omit unchanged parts.
+    /// </summary>
     public ImmutableArray<ulong> Parts { get; init; } = [];
 
     /// <summary>Decodes the output of <see cref="Write"/>.</summary>

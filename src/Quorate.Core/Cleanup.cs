@@ -11,7 +11,8 @@ public delegate byte[] CleanupStep(ReadOnlySpan<byte> position, long clock, ISto
 /// A background task that deletes one type of expired rows, even if no client writes. It scans the rows in a pass of
 /// several steps, each of which the leader proposes as a log entry. Unlike a timer
 /// (<see cref="IStateMachine.NextDeadline"/>), a cleanup may run late, and an idle shard need not tick until it is due.
-/// The properties only tell the leader what to propose, so they may differ between replicas.
+/// The properties of this class only tell the leader what to propose and are not replicated state, so they may differ
+/// between replicas.
 /// </summary>
 /// <param name="interval">The minimum number of milliseconds between two passes.</param>
 /// <param name="step">Deletes rows, and calls <see cref="Expect"/> for those that it keeps.</param>
@@ -37,8 +38,8 @@ public sealed class Cleanup(long interval, CleanupStep step)
     /// <summary>Applies a step that a leader has proposed.</summary>
     public void Apply(ReadOnlySpan<byte> position, long clock, IStoreWriter store)
     {
-        // A new pass recomputes Due from the rows that it keeps. If a step does not continue where the last one ended,
-        // the pass may have missed rows, so another pass is due at once.
+        // A new pass recomputes NextExpiry from the rows that it keeps. If a step does not continue where the last one
+        // ended, the pass may have missed rows, so another pass is due at once.
         if (position.IsEmpty) { Due = null; }
         else if (!position.SequenceEqual(Position.Span)) { Expect(clock); }
         Position = step(position, clock, store);

@@ -3,7 +3,8 @@ using System.Collections.Immutable;
 namespace Quorate.Core;
 
 /// <summary>
-/// The cluster's state of encryption at rest. It is replicated as part of the <see cref="PlacementTable"/>.
+/// The cluster's state of encryption at rest. It is replicated as part of the <see cref="PlacementTable"/>, the
+/// cluster's map of replicas to members.
 /// </summary>
 /// <param name="Members">The members that have reported that they encrypt. Empty once encryption is required.</param>
 /// <param name="IsRequired">True once all members encrypt. It never becomes false again.</param>

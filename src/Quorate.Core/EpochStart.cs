@@ -3,8 +3,9 @@ using System.Collections.Immutable;
 namespace Quorate.Core;
 
 /// <summary>
-/// The position, such as a Kafka offset, at which a <see cref="HistoryEpoch"/> began. After a restore or a recovery,
-/// positions may be assigned a second time, and the epoch tells the two uses apart.
+/// The position, such as a Kafka offset, at which a <see cref="HistoryEpoch"/> began. A shard begins a new epoch after
+/// a restore from backup or a recovery from quorum loss. Positions may then be assigned a second time, and the epoch
+/// tells the two uses apart.
 /// </summary>
 /// <param name="Epoch">The epoch's <see cref="HistoryEpoch.Number"/>.</param>
 /// <param name="Position">The first position that belongs to it.</param>

@@ -1,6 +1,9 @@
 namespace Quorate.Core;
 
-// The rules of the fifth release.
+// The features of the fifth release. Each constant is the feature level (the cluster's replicated protocol version)
+// from which the described behaviour applies. The host is the replica that runs a state machine. A part is the work of
+// a cross-shard transaction on one shard. A draft is a run of Redis commands outside the log, whose writes are
+// committed afterwards. A standby member is a learner in a second region.
 public static partial class FeatureLevel
 {
     // The cluster.
@@ -8,16 +11,18 @@ public static partial class FeatureLevel
     /// <summary>Commands carry their proposer's level, and the levels in a log never fall.</summary>
     public const int OrderedLevels = FifthRelease;
 
-    /// <summary>The host runs the cleanups of a state machine through its log.</summary>
+    /// <summary>The host proposes log entries that delete a state machine's expired rows.</summary>
     public const int Cleanups = FifthRelease;
 
-    /// <summary>An entry records how long the shard's clock stood still, and queues count that time.</summary>
+    /// <summary>
+    /// An entry records how long the shard's clock was stopped by an outage, and queues count that time.
+    /// </summary>
     public const int CountedOutages = FifthRelease;
 
     /// <summary>A leader tells its state machine which members it can reach.</summary>
     public const int ReachNotices = FifthRelease;
 
-    /// <summary>The storage engine separates large values, and keeps their heads in its tables.</summary>
+    /// <summary>The storage engine moves large values to value files, and keeps a prefix in its SST files.</summary>
     public const int SeparatedLargeValues = FifthRelease;
 
     /// <summary>An existing keyspace can be converted to a sharded one, and can get more shards.</summary>
@@ -32,10 +37,10 @@ public static partial class FeatureLevel
     /// <summary>The standby members distribute the shards among themselves.</summary>
     public const int DistributedStandby = FifthRelease;
 
-    /// <summary>A member asks the others whether a recovery has given it up.</summary>
+    /// <summary>A member asks the others whether a forced recovery has declared it lost.</summary>
     public const int GivenUpChecks = FifthRelease;
 
-    /// <summary>A member can ask another one for the facts of its safety report.</summary>
+    /// <summary>A member can ask another one for the data of its durability (safety) report.</summary>
     public const int SafetyChecks = FifthRelease;
 
     /// <summary>Health checks and alarms cover the shards that only other members hold.</summary>
@@ -47,7 +52,7 @@ public static partial class FeatureLevel
     /// <summary>A port that serves several AWS services forwards requests to a member with a replica.</summary>
     public const int SharedPorts = FifthRelease;
 
-    /// <summary>A forwarded connection takes its turns in the member's window of input.</summary>
+    /// <summary>A forwarded connection is subject to the member's flow control of client input.</summary>
     public const int InputWindows = FifthRelease;
 
     /// <summary>A seed file can be applied, and the cluster records which of its steps are done.</summary>
@@ -76,7 +81,9 @@ public static partial class FeatureLevel
 
     // Transactions.
 
-    /// <summary>A planner can ask any shard of its keyspace, and can complete a part after the commit.</summary>
+    /// <summary>
+    /// A transaction planner can query any shard of its keyspace, and can complete a part after the commit.
+    /// </summary>
     public const int ShardPlanners = FifthRelease;
 
     /// <summary>The user of a part is known on every member, and owns the transaction's id.</summary>
@@ -85,7 +92,9 @@ public static partial class FeatureLevel
     /// <summary>A request for a plan carries its trace, and says whether it is relayed.</summary>
     public const int TracedPlans = FifthRelease;
 
-    /// <summary>A gate that drains a shard can be renewed, and a renewed reservation keeps its age.</summary>
+    /// <summary>
+    /// A barrier that drains a shard's locks can be renewed, and a renewed key reservation keeps its age.
+    /// </summary>
     public const int RenewedDrains = FifthRelease;
 
     /// <summary>Members report their transaction rates and their contended keys.</summary>
@@ -123,13 +132,15 @@ public static partial class FeatureLevel
     /// <summary>Each step of the queue machine has budgets, and makes progress within them.</summary>
     public const int QueueBudgets = FifthRelease;
 
-    /// <summary>Each queue, exchange and connection has its own line of timers.</summary>
+    /// <summary>Each queue, exchange and connection has its own queue of timers.</summary>
     public const int TimerLines = FifthRelease;
 
     /// <summary>A queue finishes its overdue work, such as returns and purges, before later commands.</summary>
     public const int QueueCatchUp = FifthRelease;
 
-    /// <summary>Dead letters that cannot move at once wait in the order of their deaths.</summary>
+    /// <summary>
+    /// Dead letters that cannot be forwarded at once wait in the order in which they were dead-lettered.
+    /// </summary>
     public const int DeadLetterLines = FifthRelease;
 
     /// <summary>A channel's window grows for a queue that cannot hold a burst.</summary>
@@ -141,10 +152,10 @@ public static partial class FeatureLevel
     /// <summary>A full keyspace admits the declarations and redrives that workers need to drain it.</summary>
     public const int QueueDraining = FifthRelease;
 
-    /// <summary>A grant in one virtual host does not cover another whose name begins alike.</summary>
+    /// <summary>A grant in one virtual host does not cover another whose name has the same prefix.</summary>
     public const int HostGrants = FifthRelease;
 
-    /// <summary>Rights also limit what routes, headers and timers do with a message.</summary>
+    /// <summary>Permissions also limit what routes, headers and timers do with a message.</summary>
     public const int IndirectRights = FifthRelease;
 
     /// <summary>A publish in a transaction can have a group, a deduplication id and a delay.</summary>
@@ -178,7 +189,7 @@ public static partial class FeatureLevel
     /// <summary>A topic records the hash by which its producers place keys.</summary>
     public const int KeyHashes = FifthRelease;
 
-    /// <summary>A committed offset records who has written it.</summary>
+    /// <summary>A committed offset records its writer.</summary>
     public const int OffsetWriters = FifthRelease;
 
     /// <summary>A committed offset that a transaction relies on does not expire.</summary>
@@ -213,7 +224,7 @@ public static partial class FeatureLevel
     /// <summary>Scripts run at the quota, and are undone if they add data.</summary>
     public const int QuotaScripts = FifthRelease;
 
-    /// <summary>The machine refuses the pops of a client that has left.</summary>
+    /// <summary>The state machine rejects the pops of a client that has disconnected.</summary>
     public const int AbandonedPops = FifthRelease;
 
     /// <summary>A batch can limit the size of its replies.</summary>
@@ -239,7 +250,7 @@ public static partial class FeatureLevel
     /// <summary>A notification rule can have one of the keyspace's own users as its author.</summary>
     public const int EventAuthors = FifthRelease;
 
-    /// <summary>A recovery counts lost chunks, and reconciles each volume with the best index.</summary>
+    /// <summary>A recovery counts lost chunks, and reconciles each volume with the most up-to-date index.</summary>
     public const int VolumeRecovery = FifthRelease;
 
     /// <summary>A standby member keeps its index and its chunks consistent with each other.</summary>

@@ -1,6 +1,8 @@
 namespace Quorate.Core;
 
-// The rules of the sixth release.
+// The features of the sixth release. Each constant is the feature level (the cluster's replicated protocol version)
+// from which the described behaviour applies. A part is the work of a cross-shard transaction on one shard. A draft is
+// a run of Redis commands outside the log, whose writes are committed afterwards.
 public static partial class FeatureLevel
 {
     // Transactions.
@@ -8,7 +10,7 @@ public static partial class FeatureLevel
     /// <summary>A transaction can have an idempotency key.</summary>
     public const int IdempotencyKeys = SixthRelease;
 
-    /// <summary>A member can read a transaction's part from a shard that only others hold.</summary>
+    /// <summary>A member can read a transaction's part from a shard of which it has no replica.</summary>
     public const int RemoteShardReads = SixthRelease;
 
     /// <summary>The locks of a part can be stored as hashes.</summary>
@@ -16,7 +18,7 @@ public static partial class FeatureLevel
 
     // Queues and Kafka.
 
-    /// <summary>A consumer of <c>/v1/messages</c> gets a redelivered message alone.</summary>
+    /// <summary>A consumer of <c>/v1/messages</c> gets a redelivered message in a batch of its own.</summary>
     public const int LoneRedeliveries = SixthRelease;
 
     /// <summary>A message that a transaction rejects counts as a dead letter in its new queues.</summary>
@@ -25,7 +27,7 @@ public static partial class FeatureLevel
     /// <summary>A Kafka consumer of <c>/v1/messages</c> can choose its session timeout.</summary>
     public const int ChosenSessions = SixthRelease;
 
-    /// <summary>A Kafka batch does not overtake one that came before its topic existed.</summary>
+    /// <summary>A Kafka batch is not appended ahead of an earlier one that arrived before its topic existed.</summary>
     public const int EarlyBatches = SixthRelease;
 
     // Redis.
@@ -54,7 +56,7 @@ public static partial class FeatureLevel
     /// <summary>Large JSON documents are stored in pages, and commands skip what they do not need.</summary>
     public const int JsonPages = SixthRelease;
 
-    /// <summary>A large string has its own row, apart from the head of its key.</summary>
+    /// <summary>A large string has its own row, separate from its key's metadata.</summary>
     public const int DetachedValues = SixthRelease;
 
     /// <summary>A counted B+ tree indexes a large sorted set.</summary>

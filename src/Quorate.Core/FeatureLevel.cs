@@ -16,8 +16,8 @@ public static partial class FeatureLevel
     public const int ApplyLimits = 1;
 
     /// <summary>
-    /// The host compares replicas with its own commands, for every state machine. Below this level, the machine's
-    /// commands do that.
+    /// The host (the replica that runs a state machine) runs consistency checks for every type of state machine. Below
+    /// this level, the machine's own commands run them.
     /// </summary>
     public const int HostChecks = 2;
 
@@ -95,10 +95,12 @@ public static partial class FeatureLevel
     /// <summary>Users can have rights in every keyspace, and the cluster can be locked.</summary>
     public const int ClusterUsers = 13;
 
-    /// <summary>Keyspaces may be of the kind s3, and may have volumes.</summary>
+    /// <summary>
+    /// Keyspaces may be of the kind s3, and may have volumes (shards that store large values as files).
+    /// </summary>
     public const int ObjectKeyspaces = 14;
 
-    /// <summary>A transaction can span shards and keyspaces, and a shard's gate can be closed.</summary>
+    /// <summary>A transaction can span shards and keyspaces, and a barrier can block new ones on a shard.</summary>
     public const int Transactions = 15;
 
     /// <summary>A Kafka keyspace can distribute its partitions over several shards.</summary>
@@ -107,7 +109,9 @@ public static partial class FeatureLevel
     /// <summary>Keyspaces may be of the kind dynamodb.</summary>
     public const int TableKeyspaces = 16;
 
-    /// <summary>A keyspace may have sites, which accept writes independently.</summary>
+    /// <summary>
+    /// A keyspace may have sites: shards that each store all its data and accept writes independently.
+    /// </summary>
     public const int AvailableKeyspaces = 16;
 
     /// <summary>Redis keyspaces have the commands of Redis 7.4 and 8, JSON documents and Bloom filters.</summary>
@@ -117,17 +121,17 @@ public static partial class FeatureLevel
     public const int Kafka4 = 17;
 
     /// <summary>
-    /// Times that users see come from the clocks of a quorum, and absolute expiry times are absolute.
+    /// Times that users see come from the clocks of a quorum, and absolute expiry times follow that wall-clock time.
     /// </summary>
     public const int AgreedTime = 18;
 
     /// <summary>
-    /// A restore or a recovery starts a new epoch, so that identifiers do not return with another meaning.
+    /// A restore or a recovery starts a new epoch, so that identifiers are not reused with another meaning.
     /// </summary>
     public const int HistoryEpochs = 18;
 
     /// <summary>
-    /// A write to an available keyspace never undoes one that a quorum of its sites has acknowledged.
+    /// A write to a keyspace with sites never undoes one that a quorum of its sites has acknowledged.
     /// </summary>
     public const int SiteQuorums = 18;
 

@@ -38,7 +38,7 @@ public enum GrowthStep : byte
     Advance = 1,
 
     /// <summary>
-    /// Give every member a replica of the first shard, now that it has dropped the rows that moved to other shards.
+    /// Assign every member a replica of the first shard, now that it has dropped the rows that moved to other shards.
     /// </summary>
     PlaceEverywhere = 2,
 
@@ -84,8 +84,8 @@ public interface ISplitMachine
     ReadOnlyMemory<byte> RowsOf(int slot);
 
     /// <summary>
-    /// Starts to gather what the machine needs for a split before <paramref name="slot"/>. The machine's timers
-    /// continue the work. A repeated call has no effect.
+    /// Starts to collect the data that the machine needs for a split before <paramref name="slot"/>. The machine's
+    /// timers continue the work. A repeated call has no effect.
     /// </summary>
     void PrepareSplit(int slot, in CommittedCommand command, IStoreWriter store);
 
@@ -99,7 +99,7 @@ public interface ISplitMachine
     bool MaySplit(IStoreReader store);
 
     /// <summary>
-    /// Gives up all slots from <paramref name="slot"/> on. Their rows stay in the store, but the machine never reads
+    /// Releases all slots from <paramref name="slot"/> on. Their rows stay in the store, but the machine never reads
     /// them again. The replica calls <see cref="IStateMachine.Open"/> again afterwards.
     /// </summary>
     /// <returns>The rows that the child's machine needs in addition to the rows of those slots.</returns>

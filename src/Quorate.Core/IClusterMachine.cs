@@ -22,8 +22,8 @@ public interface IClusterMachine
 
     /// <summary>
     /// Validates a membership command on the leader. All earlier changes are applied, and no other is in progress. The
-    /// verdict's command and steps go into one entry, so the machine's member records cannot diverge from the Raft
-    /// membership.
+    /// returned command and membership steps go into one entry, so the machine's member records cannot diverge from the
+    /// Raft membership.
     /// </summary>
     /// <param name="command">The command as it was proposed.</param>
     /// <param name="members">All members, in order of id.</param>
@@ -33,7 +33,8 @@ public interface IClusterMachine
     MemberVerdict? JudgeMembers(ReadOnlySpan<byte> command, ImmutableArray<MemberFact> members, NodeId fresh, IStoreReader store);
 
     /// <summary>
-    /// Returns the verdict that removes a member which the operator has declared lost. No rule can reject it.
+    /// Returns the command and membership steps that remove a member which the operator has declared lost. The usual
+    /// validation is skipped.
     /// </summary>
     MemberVerdict Expel(NodeId member);
 

@@ -10,15 +10,15 @@ namespace Quorate.Core;
 public readonly record struct TransactionCounts(int Prepared, int Locks, long Records)
 {
     /// <summary>
-    /// The shard's clock at the last review, which is the periodic check of the age of unfinished transactions. It runs
+    /// The shard's monotonic clock at the last periodic check of the age of unfinished transactions. The check runs
     /// twice a second while there are any.
     /// </summary>
     public long ReviewedAt { get; init; }
 
-    /// <summary>The parts that were older than 2 s at the last review. Recovery asks for their outcome.</summary>
+    /// <summary>The parts that were older than 2 s at the last check. Recovery asks for their outcome.</summary>
     public int Stale { get; init; }
 
-    /// <summary>The parts that were older than 10 s at the last review.</summary>
+    /// <summary>The parts that were older than 10 s at the last check.</summary>
     public int Overdue { get; init; }
 
     /// <summary>
@@ -82,7 +82,9 @@ public interface IShardTransactions
     /// <summary>Records that an entry has applied a non-transactional write during such a pause.</summary>
     void NoteWrite(LogIndex entry, IStoreWriter store);
 
-    /// <summary>The admission class of a transaction command; null for any other command. Reads no state.</summary>
+    /// <summary>
+    /// The admission control class of a transaction command; null for any other command. Reads no state.
+    /// </summary>
     CommandUrgency? UrgencyOf(ReadOnlySpan<byte> command);
 
     /// <summary>

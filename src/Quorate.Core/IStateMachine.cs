@@ -216,7 +216,7 @@ public interface IStateMachine
     bool CountsOutages => false;
 
     /// <summary>
-    /// Reports that the shard's clock stood still, because there was no leader, the shard was paused, or it was
+    /// Reports that the shard's clock was stopped, because there was no leader, the shard was paused, or it was
     /// restored from a backup. The host calls it before the next command.
     /// </summary>
     /// <param name="clock">As <see cref="CommittedCommand.Clock"/>.</param>
@@ -247,8 +247,8 @@ public interface IStateMachine
     KeyspaceList Keyspaces => (this as IClusterMachine)?.Keyspaces ?? KeyspaceList.Empty;
 
     /// <summary>
-    /// The version of the cluster's users that this machine has applied. While the cluster-wide lock against anonymous
-    /// clients is set, the host serves a keyspace only if this version includes that lock.
+    /// The version of the cluster's users and permissions that this machine has applied. While the cluster-wide lock
+    /// against anonymous clients is set, the host serves a keyspace only if this version includes that lock.
     /// </summary>
     AccessMark Access => AccessMark.None;
 
@@ -331,7 +331,8 @@ public interface IStateMachine
     }
 
     /// <summary>
-    /// The rules for restoring a dump into a running shard, or null if the machine does not support that.
+    /// The rules for restoring a dump (a logical backup) into a running shard, or null if the machine does not support
+    /// that.
     /// </summary>
     IRestoreRules? Restore => null;
 

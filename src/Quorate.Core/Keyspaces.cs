@@ -24,7 +24,8 @@ public sealed record KeyspaceRestore(ulong Id, ulong Source)
 
 /// <summary>
 /// A named, independent store. It has one shard, which is a Raft group with its own log, revisions and leases, or
-/// several shards that divide its keys.
+/// several shards that divide its keys by hash slot. It may also have volumes, which are shards that store large values
+/// as files, or sites, which are shards that each store all its data.
 /// </summary>
 /// <param name="Name">Unique among existing keyspaces. It may be reused after a deletion.</param>
 /// <param name="Shard">Its first or only shard. The id is never reused, even after a deletion.</param>

@@ -69,7 +69,7 @@ public enum MemberMode : byte
 /// </summary>
 public enum StandbyRole : byte
 {
-    /// <summary>It is a full member or an ordinary learner.</summary>
+    /// <summary>It is a voting member or an ordinary learner.</summary>
     None = 0,
 
     /// <summary>It is a learner whose replicas have no vote.</summary>
@@ -164,7 +164,9 @@ public sealed record ShardPlacements(ShardId Shard, ImmutableArray<Placement> Wa
 }
 
 /// <summary>
-/// The placement map: the desired and actual replicas of all shards. It is immutable, so any thread may read it.
+/// The placement map: the desired and actual replicas of all shards. The cluster's Raft group replicates it. A full
+/// member votes in that group, and a standby member is a learner in a second region. The map is immutable, so any
+/// thread may read it.
 /// </summary>
 public sealed class PlacementTable
 {
@@ -456,7 +458,8 @@ public abstract record PlacementChange
         : PlacementChange;
 
     /// <summary>
-    /// Adds a volume to a keyspace, unless another one was added concurrently or a member cannot hold it.
+    /// Adds a volume (a shard for large values) to a keyspace, unless another one was added concurrently or a member
+    /// cannot hold it.
     /// </summary>
     /// <param name="Keyspace">The keyspace's first shard.</param>
     /// <param name="Expected">The number of volumes that the keyspace must have before.</param>

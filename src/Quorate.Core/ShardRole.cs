@@ -45,7 +45,7 @@ public readonly record struct ShardRole(string? Noun, ReplicaRule Replicas)
     /// </summary>
     public bool IsWhole { get; init; }
 
-    /// <summary>True if it has the keys of a range of slots, which a split can divide.</summary>
+    /// <summary>True if it has the keys of a range of hash slots, which a split can divide.</summary>
     public bool HasSlots { get; init; }
 
     /// <summary>True if other shards have the same data. It serves without them, and they can rebuild it.</summary>
@@ -56,7 +56,9 @@ public readonly record struct ShardRole(string? Noun, ReplicaRule Replicas)
     /// </summary>
     public bool KeepsFiles { get; init; }
 
-    /// <summary>True if a restore fills it from a dump. Otherwise it starts empty, or as a part of a split.</summary>
+    /// <summary>
+    /// True if a restore loads it from a dump (a logical backup). Otherwise it starts empty, or as a part of a split.
+    /// </summary>
     public bool TakesDump { get; init; }
 
     /// <summary>True while the split that creates it is pending. Its data is still in another shard.</summary>

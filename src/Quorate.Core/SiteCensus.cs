@@ -6,7 +6,7 @@ namespace Quorate.Core;
 /// </summary>
 /// <param name="keyspace">The keyspace.</param>
 /// <param name="table">The placement map.</param>
-/// <param name="members">All members of the cluster, each with true if it is reachable.</param>
+/// <param name="members">Maps each member of the cluster to whether it is reachable.</param>
 public sealed class SiteCensus(Keyspace keyspace, PlacementTable table, IReadOnlyDictionary<NodeId, bool> members)
 {
     /// <summary>True if enough sites are serving to reach both W and R.</summary>

@@ -12,8 +12,8 @@ public sealed class StandbyLayout(PlacementTable table, KeyspaceList keyspaces)
     public IReadOnlyList<NodeId> Members { get; } = [.. table.StandbyMembers];
 
     /// <summary>
-    /// The standby members that should hold a shard. If <see cref="PlacementTable.DistributesStandby"/> is set, the
-    /// most recently assigned member is last.
+    /// The standby members that are assigned a replica of a shard. If <see cref="PlacementTable.DistributesStandby"/>
+    /// is set, the most recently assigned member is last.
     /// </summary>
     public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => !table.DistributesStandby || shard == ShardId.Cluster
         ? Members
@@ -41,11 +41,13 @@ public sealed class StandbyLayout(PlacementTable table, KeyspaceList keyspaces)
     public int ReplicasOf(ShardId shard) => Math.Clamp(HoldersOf(shard).Count, 1, Math.Max(1, FactorOf(shard)));
 
     /// <summary>
-    /// The smallest number of standby replicas that overlaps every majority of them. A takeover by any majority thus
-    /// finds data that this many replicas have.
+    /// The smallest number of standby replicas that overlaps every majority of them. Data that this many replicas store
+    /// thus survives a failover to any majority.
     /// </summary>
     public int WitnessesOf(ShardId shard) => (ReplicasOf(shard) + 1) / 2;
 
-    /// <summary>True if the member holds the shard, and is not the target of a move that is still under way.</summary>
+    /// <summary>
+    /// True if the member is assigned a replica of the shard, and is not the target of a move in progress.
+    /// </summary>
     public bool ReliesOn(NodeId member, ShardId shard) => HoldersOf(shard).Take(FactorOf(shard)).Contains(member);
 }

@@ -68,7 +68,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     private LogIndex _sentCommit; // The highest commit index sent. Each change of state caps it at Next - 1.
     private bool _probeSent; // In the probe state: true while the leader waits for a response.
     private bool _lacksMembership; // True if the follower has no membership, and so needs a snapshot.
-    private ulong _recallId; // The id in the follower's latest Recall message (see Restarted), or 0.
+    private ulong _recallId; // The id in the follower's latest Recall message (see OnRestart), or 0.
 
     public ReplicaId Id => id;
 

@@ -96,8 +96,9 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// True if CheckQuorum is enabled, and this replica is the leader or has heard from it within the minimum election
-    /// timeout. It then grants no vote and adopts no candidate's term, except in a leadership transfer or a forced
-    /// election. A disruptive server thus cannot depose the leader (thesis, 4.2.3).
+    /// timeout. This is what etcd calls being "in lease". The replica then grants no vote and adopts no candidate's
+    /// term, except in a leadership transfer or a forced election. A disruptive server thus cannot depose the leader
+    /// (thesis, 4.2.3).
     /// </summary>
     private bool IsVoteWithheld => _options.CheckQuorum && !_leader.IsNone && _electionElapsed < _options.ElectionTicks;
 

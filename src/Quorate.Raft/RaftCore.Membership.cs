@@ -12,7 +12,7 @@ public sealed partial class RaftCore
     // On the leader: an upper bound on the index of the last membership change in the log. Invariant: the leader
     // appends another change only when _applied >= _pendingMembership, unless it is forced.
     private LogIndex _pendingMembership;
-    private ForcedChange? _forced; // Set from Force until its entry is applied or the attempt fails.
+    private ForcedChange? _forced; // Set from ForceMembership until its entry is applied or the attempt fails.
 
     /// <summary>True from <see cref="Force"/> until its change is applied or the attempt has failed.</summary>
     public bool IsForcing => _forced is not null;

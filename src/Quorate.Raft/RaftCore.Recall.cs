@@ -4,10 +4,11 @@ namespace Quorate.Raft;
 
 /// <summary>
 /// Recovery from a stale disk. The Raft paper assumes that a disk never loses durable writes, but a disk restored from
-/// an image lacks the replica's latest votes and acknowledgements (its promises). A restarted replica therefore asks
+/// an image lacks the replica's latest votes and acknowledgements. A restarted replica therefore asks
 /// all voters for their term and last entry. This exchange is called the recall. Until they reply or time out, the
-/// replica does not vote, campaign, acknowledge entries or confirm read rounds. Recall.md explains why this is
-/// sufficient.
+/// replica does not vote, campaign, count toward a commit quorum or confirm reads. Afterwards it votes only for a
+/// candidate whose log reaches the most up-to-date position in the replies, which is called the vote floor. Recall.md
+/// explains why this is sufficient.
 /// </summary>
 /// <remarks>
 /// The idea comes from the recovery protocol of Viewstamped Replication Revisited (Liskov and Cowling, 2012), section
@@ -32,9 +33,9 @@ public sealed partial class RaftCore
     // The vote floor: an upper bound on the entries that this replica may have acknowledged and then lost. The recall
     // raises it to the most up-to-date position in any reply. The replica votes only for a candidate whose log reaches
     // this position, and campaigns only if its own log does. Invariant: _voteFloor is at least as up to date as
-    // _promised.
+    // _permanentFloor.
     private LogPosition _voteFloor;
-    private LogPosition _promised; // The part of the vote floor that does not time out. See RaftState.Promised.
+    private LogPosition _promised; // The part of the vote floor that does not expire.
     private AppendEntriesReply? _deferredAck; // The acknowledgement to send when the recall ends.
 
     /// <summary>True while the restarted replica waits for the other voters' replies.</summary>

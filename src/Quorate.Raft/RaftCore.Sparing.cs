@@ -5,8 +5,8 @@ namespace Quorate.Raft;
 /// <summary>
 /// The safety check before a replica with corrupt files is discarded and rebuilt. That replica may have the only copy
 /// of entries that a lagging replica needs. It therefore polls the other voters with <see cref="Recall"/> messages,
-/// which ask for their last entry and applied index, until enough of them have caught up. It can then be "spared". See
-/// Sparing.md.
+/// which ask for their last entry and applied index, until enough of them have caught up. Its files can then be
+/// discarded. See Sparing.md.
 /// </summary>
 public sealed partial class RaftCore
 {
@@ -17,8 +17,8 @@ public sealed partial class RaftCore
     // The tick at which each peer last reported that it has reached _requiredLast and _requiredApplied.
     private readonly SortedDictionary<ReplicaId, long> _caughtUpTick = [];
 
-    // The id passed to AskToBeSpared, or 0 before that call. The next three fields record the tick, the last entry and
-    // the applied index at the time of the request.
+    // The id passed to BeginDiscardCheck, or 0 before that call. The next three fields record the tick, the last entry
+    // and the applied index at the time of the request.
     private ulong _sparingId;
     private long _sparingSince;
     private LogPosition _requiredLast;

@@ -9,7 +9,8 @@ namespace Quorate.Raft;
 /// </summary>
 /// <remarks>
 /// "The paper" is Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014, extended version).
-/// "The thesis" is Ongaro, "Consensus: Bridging Theory and Practice" (2014).
+/// "The thesis" is Ongaro, "Consensus: Bridging Theory and Practice" (2014). The "recall" is an addition to Raft: a
+/// restarted replica asks the other voters whether its disk has lost votes or entries (RaftCore.Recall.cs).
 /// </remarks>
 public sealed partial class RaftCore
 {
@@ -26,7 +27,7 @@ public sealed partial class RaftCore
     private ReplicaId _vote; // Changes at most once per term, from none to a replica.
     private ReplicaId _leader;
 
-    // Invariant: _log.Compacted.Index <= _applied <= _handedOut <= _commit <= _log.LastIndex. None of the three fields
+    // Invariant: _log.Compacted.Index <= _applied <= _applying <= _commit <= _log.LastIndex. None of the three fields
     // decreases, except in DropUnapplied.
     private LogIndex _commit;
     private LogIndex _applied; // The last index that the host has reported as applied.

@@ -44,13 +44,13 @@ internal sealed class RaftLog
     public LogPosition Last => _count == 0 ? Compacted : At(LastIndex).Position;
 
     /// <summary>
-    /// The last index handed to the host to persist. Invariant: Compacted.Index &lt;= Saved &lt;= LastIndex.
+    /// The last index handed to the host to persist. Invariant: Compacted.Index &lt;= Submitted &lt;= LastIndex.
     /// </summary>
     public LogIndex Saved { get; private set; }
 
     /// <summary>
     /// The last index up to which the disk matches this log, or 0 while a received snapshot is not yet durable.
-    /// Invariant: Durable &lt;= Saved.
+    /// Invariant: Durable &lt;= Submitted.
     /// </summary>
     public LogIndex Durable { get; private set; }
 

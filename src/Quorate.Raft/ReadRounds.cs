@@ -26,7 +26,7 @@ internal sealed class ReadRounds
     private List<ReadState> _takenAnswered = [];
     private List<ulong> _refused = [];
     private List<ulong> _takenRefused = [];
-    private int _inRounds; // The number of reads in the open rounds. Invariant: 0 <= _inRounds <= _reads.Count.
+    private int _inRounds; // The number of reads in the open rounds. Invariant: at most _reads.Count.
 
     /// <summary>
     /// The number of the newest round. It only increases, so a late confirmation cannot count for a newer round.

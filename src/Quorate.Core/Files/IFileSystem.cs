@@ -169,8 +169,8 @@ public sealed class DiskException : IOException
 }
 
 /// <summary>
-/// Durable data does not read back as it was written. Readers throw this instead of returning corrupt data. A dump
-/// continues past it only if the operator passes <c>--skip-damaged</c>.
+/// Durable data does not read back as it was written. Readers throw this instead of returning corrupt data. A dump (a
+/// logical backup) continues past it only if the operator passes <c>--skip-damaged</c>.
 /// </summary>
 public sealed class CorruptFileException : IOException
 {

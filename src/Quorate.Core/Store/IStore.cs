@@ -28,7 +28,7 @@ public interface IStoreReader
     bool TryGetFirst(
         ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value);
 
-    /// <summary>As <see cref="TryGet"/>, for a caller that needs only the head of the value.</summary>
+    /// <summary>As <see cref="TryGet"/>, for a caller that needs only a prefix of the value.</summary>
     bool TryGetHead(ReadOnlySpan<byte> key, out ValueHead head)
     {
         bool isThere = TryGet(key, out ReadOnlySpan<byte> value);
@@ -36,7 +36,7 @@ public interface IStoreReader
         return isThere;
     }
 
-    /// <summary>As <see cref="TryGetFirst"/>, for a caller that needs only the head of the value.</summary>
+    /// <summary>As <see cref="TryGetFirst"/>, for a caller that needs only a prefix of the value.</summary>
     bool TryGetFirstHead(
         ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ValueHead head)
     {
@@ -79,7 +79,7 @@ public interface ICursor : IDisposable
     /// <summary>The current value. Valid until the cursor moves.</summary>
     ReadOnlySpan<byte> Value { get; }
 
-    /// <summary>The head of the current value. Valid until the cursor moves.</summary>
+    /// <summary>A prefix of the current value; see <see cref="ValueHead"/>. Valid until the cursor moves.</summary>
     ValueHead Head => new(Value);
 
     /// <summary>
@@ -137,8 +137,8 @@ public interface IReadView : IStoreReader, IDisposable
         OpenCursor(lower, upper);
 
     /// <summary>
-    /// Caches one opaque value (a note) for each key range, such as a digest of its rows, and replaces all earlier
-    /// notes. The store keeps them in memory. Incremental backups use them to skip unchanged ranges.
+    /// Caches a digest for each key range, and replaces all earlier digests. The store keeps them in memory and does
+    /// not interpret them. Incremental backups use them to skip unchanged ranges.
     /// </summary>
     /// <param name="ranges">In ascending order, from the empty key on. Each range ends where the next begins.</param>
     void KeepNotes(IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges)
@@ -146,7 +146,7 @@ public interface IReadView : IStoreReader, IDisposable
     }
 
     /// <summary>
-    /// Returns the note that an earlier view has left for exactly this range, or null if the range may have been
+    /// Returns the digest that an earlier view has cached for exactly this range, or null if the range may have been
     /// written between the two views. A row that a compaction filter drops does not count as written.
     /// </summary>
     UInt128? FindNote(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => null;

@@ -162,8 +162,9 @@ public sealed record ReadIndexRequest(MessageHeader Header, ulong Context) : Raf
 public sealed record ReadIndexReply(MessageHeader Header, ulong Context, LogIndex Index) : RaftMessage(Header);
 
 /// <summary>
-/// Asks a voter for its term and last entry. A restarted replica sends it to bound the votes and acknowledgements that
-/// its disk may have lost (Recall.md). A replica with corrupt files sends it before it is rebuilt (Sparing.md).
+/// Asks a voter for its term and last entry. A restarted replica sends it to learn which votes and acknowledgements its
+/// disk may have lost. This check is called the recall (Recall.md). A replica with corrupt files sends it before it is
+/// rebuilt (Sparing.md).
 /// </summary>
 /// <param name="Header">The header, with the sender's term. The receiver does not adopt that term.</param>
 /// <param name="RequestId">
