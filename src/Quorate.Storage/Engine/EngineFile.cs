@@ -4,8 +4,8 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// An immutable, reference-counted file of an engine. It is a table or a value file. Once the current
-/// <see cref="TableSet"/> no longer uses it, the last release queues it for deletion. It stays open unless the engine
-/// is idle (<see cref="StorageEngine.Rest"/>), in which case the next reader reopens it.
+/// <see cref="TableSet"/> no longer uses it, it is obsolete, and the last release queues it for deletion. It stays open
+/// unless the engine is idle (<see cref="StorageEngine.Rest"/>), in which case the next reader reopens it.
 /// </summary>
 internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
 {
@@ -28,9 +28,9 @@ internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
     // Several readers may reopen the file at once.
     protected object Gate { get; } = new();
 
-    // Verifies the file on disk, bypassing the cache. It starts at an opaque position (empty for the beginning), adds
-    // the verified bytes to the counter, and stops at the limit. Returns the position at which to continue, or null at
-    // the end.
+    // Verifies the file on disk, bypassing the cache. It starts at the opaque position `from` (empty for the
+    // beginning), adds the verified size to `bytes`, and stops once that reaches `limit`. Returns the position at which
+    // to continue, or null at the end.
     public abstract byte[]? Check(byte[] from, long limit, ref long bytes);
 
     // Called for a deleted file, whose blocks would otherwise stay until the cache is full.
@@ -55,10 +55,10 @@ internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
         if (!files.Exists(Path)) { throw new CorruptFileException(Path, 0, "the file is missing"); }
     }
 
-    // Reopens the file if Rest has closed it.
+    // Reopens the file if CloseHandle has closed it.
     public void Wake() => _ = File;
 
-    // Idempotent, because a failed CleanJob is repeated.
+    // Idempotent, because a failed CleanupJob is repeated.
     public void Close()
     {
         if (_isClosed) { return; }

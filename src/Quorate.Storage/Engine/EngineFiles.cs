@@ -73,6 +73,7 @@ internal static class EngineFiles
         return end;
     }
 
+    // Returns the prefix of the key that goes into Bloom filters.
     public static ReadOnlySpan<byte> FilterPrefix(FilterPrefixLength length, ReadOnlySpan<byte> key) =>
         key[..Math.Clamp(length(key), 0, key.Length)];
 }

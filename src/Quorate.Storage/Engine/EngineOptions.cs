@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>The sizes and thresholds of one shard's engine.</summary>
+/// <summary>The sizes and thresholds of one shard's storage engine, an LSM tree.</summary>
 public sealed record EngineOptions
 {
     /// <summary>The size at which the memtable is flushed. Default: 16 MiB.</summary>
@@ -83,8 +83,9 @@ public sealed record EngineOptions
     internal long MinGarbageBytes => Math.Max(256, FileBytes / 128);
 
     /// <summary>
-    /// The minimum number of records for leaving a file out of a compaction of level 0 that would not change it.
-    /// Default: 16,384. A lower number rewrites less around the changed keys, but needs more files and fsyncs.
+    /// A compaction of level 0 skips the files of its target level that it would not change. Such a file normally needs
+    /// at least this many records. Default: 16,384. A lower number rewrites less around the changed keys, but needs
+    /// more files and fsyncs.
     /// </summary>
     internal int SkipRecords { get; init; } = 16 * 1024;
 
@@ -147,7 +148,10 @@ public sealed record EngineKeys(
     public HeadLength? HeadLength { get; init; }
 }
 
-/// <summary>Returns how many bytes of a large value stay in its table, or null if all of them do.</summary>
+/// <summary>
+/// Returns how many leading bytes of a large value (its head) stay in the table when the value moves to a value file,
+/// or null if the whole value stays in the table.
+/// </summary>
 public delegate int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 
 /// <summary>Returns the length of the key prefix that goes into Bloom filters.</summary>

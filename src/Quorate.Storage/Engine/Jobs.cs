@@ -3,7 +3,10 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>The dependencies that all parts of one engine share.</summary>
+/// <summary>
+/// The dependencies that all parts of one engine share. A value file is a blob file: it holds long values, to which the
+/// tables point.
+/// </summary>
 internal sealed record EngineContext(IFileSystem Files, string Directory, EngineOptions Options, EngineKeys Keys, BlockCache Cache)
 {
     public TableFile OpenTable(TableInfo info, ValueFiles values) =>
@@ -13,8 +16,10 @@ internal sealed record EngineContext(IFileSystem Files, string Directory, Engine
     // It is false while a cluster member may run a release that cannot read such tables.
     public bool SeparatesLargeValues { get; init; }
 
+    // The hashes of key ranges from the last backup, which let the next one skip unchanged ranges.
     public RangeNotes Notes { get; } = new();
 
+    // Maps recent Raft log indexes to the engine's sequence numbers.
     public PublishHistory Publishes { get; } = new();
 
     // True if value files store a hash of each value. That format needs the same feature level.
@@ -166,8 +171,9 @@ internal sealed class CompactJob : EngineJob
 
     internal override void ReleaseInputs() => _tables.Release();
 
-    // True if many files of the level below lie between the previous key and this one, as between the two ends of a
-    // queue. An output with both keys would later have to be compacted with all of those files.
+    // True if many grandparents (files of the level below the target) lie between the previous key and this one, as
+    // between the two ends of a queue. An output with both keys would later have to be compacted with all of those
+    // files.
     private bool IsAfterGap(ReadOnlySpan<byte> key, ImmutableArray<TableFile> below)
     {
         if (_below == below.Length || key.SequenceCompareTo(below[_below].Info.End) < 0) { return false; }
@@ -245,6 +251,7 @@ internal sealed class ManifestJob : EngineJob
             [.. Change.Added.Select(added => (added.Level, added.Table.Info))]),
         () => WholeEdit(next, _nextFile, _position));
 
+    // Returns a single edit that describes the whole state.
     public static ManifestEdit WholeEdit(TableSet tables, ulong nextFile, LogPosition position) => new(
         nextFile, position, [],
         [.. tables.Levels.SelectMany((level, number) => level.Select(table => (number, table.Info)))]);
@@ -263,6 +270,7 @@ internal sealed class CleanJob(EngineContext context, IReadOnlyList<EngineFile> 
 
     public IReadOnlyList<EngineFile> Files => files;
 
+    // The numbers of the files that failed jobs may have created.
     public IReadOnlyList<ulong> Numbers => numbers;
 
     public override void Run()
@@ -285,7 +293,7 @@ internal sealed class CleanJob(EngineContext context, IReadOnlyList<EngineFile> 
     {
     }
 
-    // The file may not exist: a failed job may not have used a number, and a failed CleanJob starts over.
+    // The file may not exist: a failed job may not have used a number, and a failed CleanupJob starts over.
     private void Delete(string name)
     {
         string path = EngineFiles.PathOf(context.Directory, name);

@@ -23,7 +23,7 @@ internal sealed class KeyRanges
     // The input is sorted by lower bound. Ranges that overlap or touch are merged.
     public static KeyRanges Join(IEnumerable<KeyRange> sorted) => JoinIn([.. sorted]);
 
-    // Concatenates lists that are in key order.
+    // Concatenates lists that are in key order, and merges the ranges that overlap or touch.
     public static KeyRanges Join(IEnumerable<KeyRanges> parts) => JoinIn([.. parts.SelectMany(static part => part._ranges)]);
 
     public KeyRanges Union(KeyRanges others)

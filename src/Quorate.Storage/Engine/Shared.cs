@@ -1,4 +1,4 @@
-// The engine's readers run on any thread. This file holds all uses of System.Threading that they need. They only
+// The engine's readers run on any thread. This file holds the uses of System.Threading that they need. They only
 // protect shared data and start no threads, so the engine is deterministic when one thread drives it.
 #pragma warning disable RS0030 // Reference counts, one short lock and the publication of memtable nodes to readers.
 namespace Quorate.Storage.Engine;

@@ -4,13 +4,15 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 // Flushes, compactions and cleanup: this part hands out jobs, and installs their results through manifest edits.
-// Garbage collection (GC) has two more jobs: a survey samples the tables for garbage, and a purge rewrites one table
-// without it. A spill is a flush in the middle of a long command, whose writes are not published yet (see Suspend).
+// Garbage collection (GC) has two more jobs: a SampleJob estimates the garbage in the tables, and a PurgeJob rewrites
+// one table without it. Value files are blob files. The owner is the thread that applies Raft entries; it publishes its
+// writes to make them visible to readers. A spill is a flush in the middle of a long command, whose writes are not
+// published yet (see Suspend).
 public sealed partial class StorageEngine
 {
     private readonly ManifestWriter _manifest;
 
-    // Memtables awaiting a flush, oldest first.
+    // Immutable memtables awaiting a flush, oldest first.
     private readonly List<(MemTable Table, LogPosition Position)> _waiting = [];
     private readonly List<TableChange> _pending = [];  // Finished changes that await a manifest edit.
     private readonly List<EngineFile> _unused = [];    // Obsolete files without references. Guarded by _gate.
@@ -28,14 +30,14 @@ public sealed partial class StorageEngine
     // level 0 take them, because that level is ordered by number and their data is older than the flush's.
     private ulong _level0Next;
     private ulong _level0End;
-    private bool _flushRequested;
+    private bool _flushRequested; // The next publish starts a flush.
     private bool _compactAllRequested;
     private LogIndex? _reclaimAfter; // A requested full compaction starts once Flushed reaches this index.
     private int _reclaimLevel = TableSet.LevelCount; // The level that it is compacting; LevelCount if none is running.
     private ulong _reclaimBefore; // That level's files with lower numbers remain to be compacted.
     private ulong _reclaimStart;  // The same limit for the lowest level in use: _nextFile when it started.
     private long _heldBytes; // The size of the retired files that are not deleted yet. Never negative.
-    private long _writtenBytes; // This plus ActiveBytes is the amount written since the last LookForGarbage.
+    private long _writtenBytes; // This plus ActiveBytes is the amount written since the last CheckForGarbage.
     private bool _isFlushing;    // Set from the start of the job until its edit is installed, like _isCompacting.
     private bool _isCompacting;  // At most one change that removes tables is in progress.
     private bool _wasPurgeLast; // The last rewrite that was started was a purge, not a compaction.
@@ -117,7 +119,7 @@ public sealed partial class StorageEngine
     private bool CollectionGoesFirst =>
         !IsSpilling && (!_wasPurgeLast || _tables.Level0Runs < _context.Options.Level0Files);
 
-    // A job keeps the feature level with which it started.
+    // A job keeps the cluster's feature level, and thus the file formats, with which it started.
     private EngineContext JobContext =>
         _context with { SeparatesLargeValues = Level >= FeatureLevel.SeparatedLargeValues };
 

@@ -1,15 +1,16 @@
 namespace Quorate.Storage.Engine;
 
-// Sizes the record cache (the row cache), whose memory comes out of the block cache's budget.
+// Sizes the record cache (the row cache), whose memory comes out of the block cache's budget. The counts are its
+// lookups, the misses that a larger cache would have avoided, and the records that were added after a miss.
 public sealed partial class StorageEngine
 {
     private const int MinLookups = 1000; // Lookups between two decisions about the size.
     private const int LookupsPerMiss = 64; // The cache grows above one avoidable miss in this many lookups.
-    private const int MaxIdle = 1000;   // Calls of Adapt without a decision, after which the cache is freed.
+    private const int MaxIdle = 1000;   // Calls of TuneRecordCache without a decision, after which the cache is freed.
 
     private RecordCache? _records; // Written under _gate.
     private (int Lookups, int Avoidable, int Added) _counts; // Since the last decision.
-    private int _idle; // Calls of Adapt since the last decision.
+    private int _idle; // Calls of TuneRecordCache since the last decision.
 
     /// <summary>
     /// Grows the record cache if it is too small, and frees it if it is unused. The thread that owns the engine calls

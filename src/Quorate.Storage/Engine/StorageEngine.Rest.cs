@@ -2,7 +2,8 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-// Releases the resources of an idle engine, because a node may have thousands of them.
+// Releases the resources of an idle engine, because a node may have thousands of them. A view is a read snapshot. It
+// holds a reference to a ReadState, which holds the memtables and the set of tables.
 public sealed partial class StorageEngine
 {
     /// <summary>

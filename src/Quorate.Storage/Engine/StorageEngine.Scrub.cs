@@ -4,8 +4,8 @@ namespace Quorate.Storage.Engine;
 public sealed partial class StorageEngine
 {
     private readonly byte[] _scrubStart = []; // The start of a file. A step from here also verifies the metadata.
-    private ulong _scrubFile; // The EngineFile.Order of the current file. Earlier files are done.
-    private ulong _scrubEnd;  // Files with this Order or higher were created during the pass, and wait for the next.
+    private ulong _scrubFile; // The EngineFile.SortKey of the current file. Earlier files are done.
+    private ulong _scrubEnd;  // Files with this SortKey or higher were created during the pass, and wait for the next.
     private byte[]? _scrubFrom; // The position in the current file, or null outside a pass.
     private bool _isScrubbing;
 

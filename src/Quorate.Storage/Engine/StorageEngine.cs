@@ -19,19 +19,22 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     private readonly EngineContext _context;
     private readonly PointReaders _readers;
     private readonly PointReader _reader; // Holds the results of the owner's reads until the next publish.
+
+    // Remembers dead runs: key ranges in which all rows are deleted, so that cursors can skip them.
     private readonly DeadRunIndex _dead;
     private readonly object _gate = new(); // Guards what OpenReadView reads, and the list of unused files.
 
     // Only the owner writes these fields, and it does so under _gate.
     private ReadState _state;
 
-    // The state for new views during a spill (see Suspend). Files have no sequence numbers, so views could not filter
-    // out the unpublished writes in newer files.
+    // The state for new views during a spill, which is a flush of unpublished writes (see Suspend). Files have no
+    // sequence numbers, so views could not filter out the unpublished writes in newer files.
     private ReadState? _publishedState;
     private ulong _publishedSequence; // The sequence number that views see. Invariant: _publishedSequence <= _sequence.
     private DeadRuns? _publishedDead; // The key ranges known to have no live row, as of the last publish.
     private bool _isDisposed;
 
+    // Keeps the results of the owner's reads valid while a long command is paused.
     private readonly SuspendedReads _suspended = new();
     private MemTable _active;
     private ulong _sequence; // Numbers the writes. It restarts at 0 on opening, because files do not store it.
@@ -186,7 +189,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
 
     /// <inheritdoc/>
     /// <remarks>
-    /// Shows the store as it is now, unpublished writes included, and no later write. Only the owner may move it.
+    /// The cursor sees all earlier writes, even unpublished ones, and no later write. Only the owner may move it.
     /// </remarks>
     public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
         new StoreCursor(OwnState, _sequence, lower, upper, new(_dead, _dead.Runs, IsOwner: true), _readers.Counter);
@@ -223,7 +226,8 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         Invariant.Holds(upper.Length > 0, $"a range without an end");
         if (lower.IsEmpty) { lower = [0]; } // The smallest valid key.
 
-        // Skips a start that is known to be deleted, as when a queue is trimmed from its first key again.
+        // Skip the leading part of the range if it is known to be deleted already. This is common when a queue is
+        // trimmed repeatedly, each time from its first key.
         ReadOnlySpan<byte> from = _dead.EndOfRun(lower);
         if (from.SequenceCompareTo(upper) >= 0) { return; }
         _records?.WrittenRange(from, upper, _sequence + 1);
@@ -278,7 +282,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         using (Exclusive.Enter(_gate)) { _publishedDead = _dead.Runs; }
     }
 
-    /// <summary>Steps that cursors and range deletions have taken over deleted rows.</summary>
+    /// <summary>The number of deleted rows that cursors and range deletions have stepped over.</summary>
     internal long SkippedRows => _dead.Skips;
 
     /// <summary>The index searches in the active memtable that <see cref="RecentNodes"/> could not avoid.</summary>
@@ -360,8 +364,8 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         _waiting.Clear();
     }
 
-    // Returns null if the key needs a search. Unlike a search, this lookup does not force the memtable to index its
-    // staged writes.
+    // Looks the key up in the memtable's cache of recent keys. Returns whether it exists, or null if it needs a search.
+    // Unlike a search, this lookup does not force the memtable to index its staged writes.
     private unsafe bool? FindRecent(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         byte* node = _active.FindRecent(key, _sequence);

@@ -19,7 +19,9 @@ public sealed class BlockCache
 {
     private const int ShardCount = 16; // Partitions with their own locks. They are unrelated to Raft shards.
     private const int MaxLentDivisor = 4; // Record caches may borrow at most a quarter of the capacity.
-    private const int MinKeptDivisor = 4; // Yield leaves the cache at least a quarter of what is not lent.
+    private const int MinKeptDivisor = 4; // ShrinkBy leaves at least a quarter of what is not lent.
+
+    // Blocks of engines with HasCacheReserve are protected while they fill at most an eighth of the budget.
     private const int ReserveDivisor = 8;
     private const ulong ReservedFile = 1UL << 63; // Set in the file ids of engines that use the reserve.
     private const int MaxChances = 3;
@@ -32,7 +34,7 @@ public sealed class BlockCache
     private ulong _files;
     private readonly long _bytes;
     private long _lent; // Bytes of the capacity that record caches have borrowed.
-    private long _yielded; // Bytes of the capacity that Yield has given up.
+    private long _yielded; // Bytes of the capacity that ShrinkBy has released.
     private int _missScore; // Only a hint: it is not synchronized, so updates may be lost or late.
 
     /// <summary>Creates an empty cache.</summary>
@@ -139,7 +141,7 @@ public sealed class BlockCache
     // The pool that provides the memory for reading this block.
     internal BlockPool PoolFor(ulong file, long offset) => ShardOf(new BlockKey(file, offset)).Pool;
 
-    // The cache takes its own reference.
+    // The cache takes its own reference. A low-priority block, such as one from a scan, enters with no chance.
     internal void Add(ulong file, long offset, Block block, bool isScanned, int overhead = 0)
     {
         var key = new BlockKey(file, offset);

@@ -5,8 +5,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Iterates over a block with a valid checksum, and holds a reference to it. Malformed content is reported as
-/// corruption and never crashes the reader.
+/// Iterates over the records of a block whose checksum is valid, and holds a reference to it.
+/// <see cref="BlockBuilder"/> describes the format, with its prefix compression and restart points. Malformed content
+/// is reported as corruption and never crashes the reader.
 /// </summary>
 internal sealed unsafe class BlockCursor
 {

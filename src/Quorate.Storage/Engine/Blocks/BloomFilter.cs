@@ -89,7 +89,7 @@ internal static class BloomFilter
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Bit(ulong at, int bytes) => Math.BigMul(at, (ulong)bytes * 8, out _);
 
-    // The finalizer of SplitMix64, as in Prng.
+    // The finalizer of SplitMix64, which mixes all bits of its input.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Mix(ulong z)
     {

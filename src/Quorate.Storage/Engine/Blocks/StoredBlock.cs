@@ -6,9 +6,9 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>Encodes and decodes the on-disk form of a block: compression and checksum.</summary>
 /// <remarks>
-/// Version 1: bytes | crc32c u32. From version 2 on: bytes | kind u8 | crc32c u32. For kind 1 the bytes are length
-/// varint | LZ4 block. The checksum covers the file number, the offset, the bytes and the kind. A handle's length
-/// counts only the bytes.
+/// A <see cref="BlockHandle"/> is a block's offset and length. Format version 1: bytes | crc32c u32. From version 2 on:
+/// bytes | kind u8 | crc32c u32. For kind 1 the bytes are length varint | LZ4 block. The checksum covers the file
+/// number, the offset, the bytes and the kind. A handle's length counts only the bytes.
 /// </remarks>
 internal static class StoredBlock
 {

@@ -34,8 +34,8 @@ internal sealed class Compaction
     // or a deleted range within their bounds.
     public ImmutableArray<TableFile> Skipped { get; init; } = [];
 
-    // True if an output file ends after many consecutive records in which the two levels do not interleave (a streak,
-    // see TableOutputs.NoteSource). Later compactions can probably skip such a file.
+    // True if an output file is cut after a streak: a long sequence of records in which the two input levels do not
+    // interleave. Later compactions can probably skip such a file.
     public bool SplitsAtStreaks { get; init; }
 
     public byte[] Smallest { get; }

@@ -45,7 +45,7 @@ internal static class CompactionPicker
         return new(largest, options.Level1Bytes);
     }
 
-    // The files of the level that receives level 0, if a compaction of level 0 is due. Otherwise none.
+    // Returns the files of level 0's target level if a compaction of level 0 is due, and otherwise none.
     public static ImmutableArray<TableFile> DueBelowLevel0(TableSet tables, EngineOptions options)
     {
         LevelShape shape = ShapeOf(tables, options);
@@ -73,8 +73,8 @@ internal static class CompactionPicker
     public static Compaction? PickOld(TableSet tables, int level, ulong before) =>
         tables.Levels[level].FirstOrDefault(table => table.Info.Number < before) is { } old ? Rewrite(tables, level, old) : null;
 
-    // Picks a file with deleted ranges, if such ranges cover records that point to a large part of the value files.
-    // Compacting it drops those pointers, so that the values can be freed.
+    // Picks a file with deleted ranges, if such ranges cover records that point to a large part of the value files
+    // (blob files). Compacting it drops those pointers, so that the values can be freed.
     public static Compaction? PickForHiddenValues(TableSet tables)
     {
         for (int level = 0; tables.HidesValues && (level == 0 || !tables.IsLowest(level)); level++)
@@ -204,7 +204,7 @@ internal static class CompactionPicker
     }
 
     // Compacts files of level 0 with the overlapping files of the target level. It leaves out those target files within
-    // whose bounds level 0 has no record and no deleted range (TableSet.Untouched).
+    // whose bounds level 0 has no record and no deleted range (see UntouchedFiles).
     private static Compaction MergeTouched(TableSet tables, ImmutableArray<TableFile> upper, int to)
     {
         ImmutableArray<TableFile> skipped = Overlapping(tables.Untouched, upper);

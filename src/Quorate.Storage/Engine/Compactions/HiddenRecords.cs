@@ -13,7 +13,7 @@ internal static class HiddenRecords
     private const int MaxFiles = 16; // Per compaction. Their remaining records fill only a few files.
 
     /// <summary>
-    /// Returns adjacent files that are worth rewriting without their hidden records, if there are any.
+    /// Returns adjacent files that are worth rewriting without their covered records, if there are any.
     /// </summary>
     /// <param name="tables">All files.</param>
     /// <param name="minBytes">
@@ -38,8 +38,8 @@ internal static class HiddenRecords
         bool AreWorthIt() => found.Count == MaxFiles || found.Sum(static table => table.Bytes) >= minBytes;
     }
 
-    // Tests only the keys in the index root, because there may be a million ranges. HiddenValues handles the tables
-    // that point into value files.
+    // Tests only the keys in the root block of the table's index, because there may be a million ranges.
+    // RangeDeletedValues handles the tables that point into value files.
     private static bool IsMostlyHidden(TableFile table, KeyRanges above)
     {
         if (!table.Values.IsEmpty || !above.Overlaps(table.Info.Smallest, table.Info.End)) { return false; }

@@ -11,8 +11,8 @@ namespace Quorate.Storage.Engine;
 internal static class UntouchedFiles
 {
     /// <summary>
-    /// Returns files of the level that receives level 0, in key order. Level 0 has no record and no deleted range
-    /// within their bounds. Reads blocks of level 0, but only if its compaction is due.
+    /// Returns files of level 0's target level, in key order. Level 0 has no record and no deleted range within their
+    /// bounds. Reads blocks of level 0, but only if its compaction is due.
     /// </summary>
     public static ImmutableArray<TableFile> Find(TableSet tables, EngineOptions options)
     {

@@ -17,8 +17,9 @@ internal enum Verdict
 
 /// <summary>
 /// Decides which records of one table are garbage, given the memtables and all other tables. <see cref="SurveyJob"/>
-/// uses it to estimate the garbage and <see cref="PurgeJob"/> to remove it, so both apply the same rules. Keys must be
-/// passed in ascending order.
+/// uses it to estimate the garbage and <see cref="PurgeJob"/> to remove it, so both apply the same rules. A record is
+/// garbage if a newer record or range tombstone covers it, if the compaction filter drops it, or if it is a tombstone
+/// whose key no older table may have. Keys must be passed in ascending order.
 /// </summary>
 internal sealed class GarbageJudge : IDisposable
 {
@@ -36,7 +37,7 @@ internal sealed class GarbageJudge : IDisposable
 
     /// <param name="view">The memtables and tables.</param>
     /// <param name="table">The table.</param>
-    /// <param name="run">The index of the table's run in <see cref="TableSet.Runs"/>.</param>
+    /// <param name="run">The index of the table's sorted run in <see cref="TableSet.Runs"/>.</param>
     /// <param name="hidden">The range tombstones of the memtables and of newer runs.</param>
     /// <param name="keys">The state machine's description of its keys.</param>
     public GarbageJudge(ReadView view, TableFile table, int run, KeyRanges hidden, EngineKeys keys)
@@ -63,7 +64,7 @@ internal sealed class GarbageJudge : IDisposable
         }
     }
 
-    /// <summary>Judges the current record of a cursor on the table.</summary>
+    /// <summary>Classifies the current record of a cursor on the table.</summary>
     public Verdict Judge(SourceCursor record)
     {
         ReadOnlySpan<byte> key = record.Key;

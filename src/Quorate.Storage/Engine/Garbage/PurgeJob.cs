@@ -7,11 +7,12 @@ namespace Quorate.Storage.Engine;
 /// needs disk space only for the live records of that table.
 /// </summary>
 /// <param name="context">The engine's context.</param>
-/// <param name="view">The flushed state. The job disposes it.</param>
+/// <param name="view">A snapshot of the flushed state. The job disposes it.</param>
 /// <param name="table">The table.</param>
 /// <param name="level">Its level.</param>
 /// <param name="evacuated">
-/// The value files that are being garbage collected. The job copies the table's values from them to new files.
+/// The value files (blob files) that are being garbage collected. The job copies the table's values from them to new
+/// files.
 /// </param>
 /// <param name="number">The new table's number. In level 0 it is greater than those of all existing files.</param>
 /// <param name="reserved">How many file numbers it may use. All but the first are for further value files.</param>

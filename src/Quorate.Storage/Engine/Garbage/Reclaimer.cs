@@ -5,10 +5,10 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// Schedules garbage collection, which frees the space of deleted and overwritten rows when no compaction is due. A
-/// pass estimates the garbage by sampling (a survey, <see cref="SurveyJob"/>), flushes the memtable, and rewrites each
-/// table with enough garbage (a purge, <see cref="PurgeJob"/>). It then collects value files, which means copying their
-/// live values so that they can be deleted. The pass repeats while the store shrinks. Value files with much garbage are
-/// also collected outside a pass.
+/// pass estimates the garbage by sampling (<see cref="SurveyJob"/>), flushes the memtable, and rewrites each table with
+/// enough garbage (a purge, <see cref="PurgeJob"/>). It then collects value files (blob files), which means copying
+/// their live values so that they can be deleted. The pass repeats while the store shrinks. Value files with much
+/// garbage are also collected outside a pass.
 /// </summary>
 internal sealed class Reclaimer(EngineOptions options)
 {
@@ -18,14 +18,14 @@ internal sealed class Reclaimer(EngineOptions options)
     private const int IdleDivisor = 8;
     private const int MaxDivisor = 32;
     private const int SmallStoreFiles = 16;
-    private const int MaxChecksAfterPut = 32; // A single put is enough for a pass after this many calls of Begin.
+    private const int MaxChecksAfterPut = 32; // After this many checks, even a single put triggers a pass.
 
     private readonly Queue<ulong> _victims = []; // The numbers of the tables to purge.
     private readonly ValueCollector _values = new(options);
-    private Step _step; // It is Step.Wait if and only if a survey is running.
-    private LogIndex _flushThrough;
+    private Step _step; // It is Step.Wait if and only if a SampleJob is running.
+    private LogIndex _flushThrough; // Step.Flush ends once the engine has flushed this index.
     private int _divisor = MaxDivisor;
-    private long _surveyedBytes; // The size on disk when the last survey started.
+    private long _surveyedBytes; // The size on disk when the last SampleJob started.
     private long _puts; // Since the last pass began.
     private long _suspectedBytes; // An estimate of the garbage that those puts have left.
     private ulong _surveys;
@@ -33,10 +33,12 @@ internal sealed class Reclaimer(EngineOptions options)
     private bool _isShortOfSpace;
     private bool _hasMergeFailed;
     private bool _hasCollectionFailed;
-    private bool _isCollecting; // The purge that was returned last collects value files.
-    private bool _isThorough; // After a full compaction: large values are collected as in an idle store.
+    private bool _isCollecting; // The last purge that was returned collects value files.
+    private bool _isThorough; // Large values are then collected as in an idle store.
     private ValueErasure _erasure;
 
+    // The steps of a pass. SurveyAll samples the memtables and tables, and SurveyFiles only the tables. Flush waits for
+    // a flush, and Wait for the running SampleJob.
     private enum Step
     {
         None,
@@ -88,10 +90,10 @@ internal sealed class Reclaimer(EngineOptions options)
     /// <summary>True if compactions must wait for the current pass.</summary>
     public bool GoesFirst(int pressure) => _hasMergeFailed || (_isShortOfSpace && pressure < 500);
 
-    /// <summary>Begins a pass if there may be garbage.</summary>
+    /// <summary>A periodic check, which starts a pass if there may be enough garbage.</summary>
     /// <param name="written">Bytes that were written since the last call.</param>
     /// <param name="stored">Bytes of files and memtables.</param>
-    /// <param name="records">The records in those.</param>
+    /// <param name="records">The number of records in the files and memtables.</param>
     /// <param name="isShortOfSpace">True if the disk is nearly full.</param>
     public void Begin(long written, long stored, long records, bool isShortOfSpace)
     {
@@ -120,7 +122,7 @@ internal sealed class Reclaimer(EngineOptions options)
         }
     }
 
-    /// <summary>Returns the survey that is due, or null.</summary>
+    /// <summary>Returns the arguments for the next <see cref="SurveyJob"/>, or null if none is due.</summary>
     public (bool WithMemory, int Divisor, ulong Seed)? NextSurvey(LogIndex flushed, long diskBytes)
     {
         bool isDue = _step is Step.SurveyAll or Step.SurveyFiles || (_step == Step.Flush && flushed >= _flushThrough);
@@ -130,7 +132,7 @@ internal sealed class Reclaimer(EngineOptions options)
         return (withMemory, _divisor, ++_surveys);
     }
 
-    /// <summary>Takes the result of a survey. Returns true if the engine has to flush what it has applied.</summary>
+    /// <summary>Records the result of sampling. Returns true if the engine must flush its memtable.</summary>
     public bool Surveyed(SurveyJob job, bool failed, LogIndex applied)
     {
         Invariant.Holds(_step == Step.Wait, $"a survey ends in step {_step}");
@@ -140,7 +142,7 @@ internal sealed class Reclaimer(EngineOptions options)
             return false;
         }
 
-        // Only flushed records may justify dropping older ones, so flush first and then survey again.
+        // Only flushed records may justify dropping older ones, so flush first and then sample again.
         if (job.SeesMemory && (job.FoundInMemory || job.Victims.Any()))
         {
             (_step, _flushThrough) = (Step.Flush, applied);
@@ -183,8 +185,8 @@ internal sealed class Reclaimer(EngineOptions options)
     public (TableFile Table, int Level, ImmutableArray<ulong> Evacuated)? NextCollection(
         TableSet tables, int divisor = BusyDivisor)
     {
-        // Bulk values, such as Kafka batches, are mostly deleted in the order of writing, so their files empty
-        // themselves. Other separated ("large") values are not, so they are collected sooner.
+        // Bulk values, such as Kafka batches, are mostly deleted in the order of writing, so their files become
+        // unreferenced without copying. Other separated ("large") values are not, so they are collected sooner.
         if (tables.HasLargeValues) { divisor = Math.Max(divisor, _isThorough ? IdleDivisor : LargeValueDivisor); }
         if (_hasCollectionFailed || _values.Next(tables, divisor, LacksSpace) is not { } next)
         {

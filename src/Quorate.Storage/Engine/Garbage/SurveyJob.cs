@@ -3,9 +3,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// A survey: samples blocks to estimate which tables hold enough garbage to be worth a rewrite (a
-/// <see cref="PurgeJob"/>). It writes nothing. A small first sample finds the candidates, and a larger one measures
-/// each.
+/// Samples blocks to estimate which tables hold enough garbage to be worth a rewrite (a <see cref="PurgeJob"/>). It
+/// writes nothing. A small first sample finds the candidates, and a larger one measures each. Garbage includes the
+/// separated values of dropped records, which lie in value files (blob files).
 /// </summary>
 /// <param name="context">The engine's context.</param>
 /// <param name="view">The memtables and tables to sample. The job disposes it.</param>
@@ -16,9 +16,9 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int diviso
     private const int MaxSamples = 256; // Blocks of the whole store, in the first sample.
     private const int MinSamples = 32;
     private const int TableSamples = 64; // Blocks of a table in which the first sample found garbage.
-    private const int MaxTableSamples = 1024; // The same, if the table points to many values.
+    private const int MaxTableSamples = 1024; // The limit for a table that points to many values.
     private const int MaxVictims = 32;
-    private const int NodeBytes = 40; // What a memtable needs for a record beside its key and value.
+    private const int NodeBytes = 40; // A memtable's overhead for each record.
 
     private readonly long _memoryBytes = view.State.MemTables.IsEmpty ? 0 : view.State.MemTables[0].Bytes;
     private readonly List<(ulong Number, long LiveBytes)> _victims = [];
@@ -32,7 +32,7 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int diviso
     public IEnumerable<ulong> Victims =>
         _victims.OrderBy(static victim => victim.LiveBytes).Select(static victim => victim.Number);
 
-    /// <summary>True if the survey also counts what the memtables delete.</summary>
+    /// <summary>True if the estimate includes the records that the memtables delete or overwrite.</summary>
     public bool SeesMemory { get; } = !view.State.MemTables.IsEmpty;
 
     /// <summary>True if the memtable holds much garbage for the size of the store.</summary>
@@ -66,7 +66,7 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int diviso
     {
         long weight = table.Bytes + table.ValueBytes;
 
-        // Compactions may leave such a table out (see UntouchedFiles), so it needs a purge even if it is small.
+        // Compactions may skip a table with many records (see UntouchedFiles), so it needs a purge even if it is small.
         long minBytes = context.Options.IsSkippable(table) ? Math.Min(MinBytes, 1 + (table.Bytes / 8)) : MinBytes;
         if (weight < minBytes) { return; }
 
@@ -93,7 +93,8 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int diviso
         return passing > 0 && 2 * weight / all * passing >= worthwhile;
     }
 
-    // Judges evenly spaced blocks. Returns the garbage, values included, and the bytes that a purge would write.
+    // Classifies the records of evenly spaced blocks. Returns the garbage, values included, and the bytes that a purge
+    // would write.
     private (long Dead, long Live) Estimate(TableFile table, int run, KeyRanges hidden, int samples)
     {
         using var judge = new GarbageJudge(view, table, run, hidden, context.Keys);

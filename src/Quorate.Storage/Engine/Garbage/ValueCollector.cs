@@ -16,7 +16,7 @@ internal sealed class ValueCollector(EngineOptions options)
 
     // The last arguments for which Next found no work.
     private (TableSet Tables, int Divisor, bool IsShortOfSpace)? _withoutWork;
-    private ImmutableArray<ulong> _toErase = []; // Sorted numbers of the files that MarkGarbage has marked.
+    private ImmutableArray<ulong> _toErase = []; // Sorted numbers of the files that MarkForErasure has marked.
 
     /// <summary>The sorted numbers of the files of the current round.</summary>
     public ImmutableArray<ulong> Files { get; private set; } = [];
@@ -105,7 +105,7 @@ internal sealed class ValueCollector(EngineOptions options)
         return true;
     }
 
-    /// <summary>Tries the damaged files again, because their damaged values may be dead by now.</summary>
+    /// <summary>Makes the corrupt files eligible again, because their damaged values may be dead by now.</summary>
     public void ForgetDamage() => (Damaged, _withoutWork) = ([], null);
 
     private long RoundBytes(TableSet tables) => Math.Max(2L * options.FileBytes, tables.ValueBytes / RoundDivisor);

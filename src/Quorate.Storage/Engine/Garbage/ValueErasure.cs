@@ -6,12 +6,16 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 public enum ValueErasure
 {
-    /// <summary>Only those in files with enough garbage for normal garbage collection.</summary>
+    /// <summary>Only the unreferenced values in files with enough garbage for normal garbage collection.</summary>
     None,
 
-    /// <summary>All, if the store separates values with <see cref="EngineKeys.HeadLength"/>.</summary>
+    /// <summary>
+    /// All unreferenced values, but only if the store has large values (see <see cref="EngineKeys.HeadLength"/>).
+    /// </summary>
     Large,
 
-    /// <summary>All, even if the store separates values only with <see cref="EngineKeys.IsBulk"/>.</summary>
+    /// <summary>
+    /// All unreferenced values, even if the store has only bulk values (see <see cref="EngineKeys.IsBulk"/>).
+    /// </summary>
     All,
 }

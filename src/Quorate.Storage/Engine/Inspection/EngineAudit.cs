@@ -24,7 +24,7 @@ public static class EngineAudit
         IFileSystem files, string directory, bool readsContent, Action<IOException> found, Func<bool> isOver)
     {
         string path = ManifestOf(directory);
-        if (!files.Exists(path)) { return true; } // StorageEngine.FlushedIn tells whether that is damage.
+        if (!files.Exists(path)) { return true; } // ReadFlushedPosition detects a lost manifest.
         var cache = new BlockCache(0);
         var seen = new SortedSet<ulong>();
         ManifestContent content = ManifestContent.Read(files, path);

@@ -30,11 +30,11 @@ public sealed record InspectedRecord(ReadOnlyMemory<byte> Key, ReadOnlyMemory<by
 /// <param name="Length">Bytes of the value.</param>
 public sealed record InspectedPlace(string File, long Offset, int Length);
 
-/// <summary>A value file that a table points into.</summary>
+/// <summary>A table's use of one value file (a blob file).</summary>
 /// <param name="Name">The file name, relative to the engine's directory.</param>
 /// <param name="Length">The file size in bytes.</param>
-/// <param name="Values">Values that the table points to.</param>
-/// <param name="Bytes">Bytes that they take there.</param>
+/// <param name="Values">The number of values that the table points to.</param>
+/// <param name="Bytes">The stored size of those values.</param>
 public sealed record InspectedUse(string Name, long Length, long Values, long Bytes);
 
 /// <summary>A deleted range.</summary>
@@ -46,8 +46,8 @@ public sealed record InspectedRange(ReadOnlyMemory<byte> Lower, ReadOnlyMemory<b
 /// <param name="Path">The file.</param>
 /// <param name="Length">The file size in bytes.</param>
 /// <param name="Number">The file number, from its name or else its footer; 0 if the footer cannot be read.</param>
-/// <param name="Records">Records, as the file's properties say; 0 if they are damaged.</param>
-/// <param name="Tombstones">Deleted keys among them.</param>
+/// <param name="Records">The record count from the properties block; 0 if that block is damaged.</param>
+/// <param name="Tombstones">The number of those records that are tombstones.</param>
 /// <param name="KeyBytes">Bytes of all keys.</param>
 /// <param name="ValueBytes">Bytes of all values, including those in value files.</param>
 /// <param name="Smallest">First key.</param>
@@ -66,7 +66,7 @@ public static class TableInspector
 {
     /// <summary>Reads a whole file, one block at a time.</summary>
     /// <param name="files">The file system.</param>
-    /// <param name="path">The file. If its name is a number, that must be the number inside.</param>
+    /// <param name="path">The file. If its name has a file number, the footer must have the same number.</param>
     /// <param name="onRecord">Called for each readable record in order; null if only the report matters.</param>
     /// <exception cref="DiskException">An I/O operation failed. Damage is reported in the result instead.</exception>
     public static TableReport Inspect(IFileSystem files, string path, Action<InspectedRecord>? onRecord = null)
@@ -188,8 +188,8 @@ public static class TableInspector
             if (_properties is null) { AddDamage(handle.Offset, "the properties are malformed"); }
         }
 
-        // Returns a verified block, or null if it is damaged. It adds filter and properties blocks to the report; the
-        // Index method adds the others, once it has counted their records.
+        // Returns a verified block, or null if it is damaged. It adds filter and properties blocks to the report;
+        // VisitBlock adds the others, once it has counted their records.
         private Block? Read(BlockHandle handle, string kind, int depth)
         {
             int bytes = StoredBlock.BytesOf(_version, handle.Length);

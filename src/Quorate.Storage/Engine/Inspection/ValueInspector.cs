@@ -4,12 +4,12 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>The contents of a value file.</summary>
+/// <summary>The contents of a value file (a blob file), which stores long values outside the tables.</summary>
 /// <param name="Path">The file.</param>
 /// <param name="Length">The file size in bytes.</param>
 /// <param name="Number">The file number.</param>
-/// <param name="Values">Values in it, whether or not a table still points to them.</param>
-/// <param name="ValueBytes">The stored size of the values, without their prefixes.</param>
+/// <param name="Values">The number of values, whether or not a table still points to them.</param>
+/// <param name="ValueBytes">The stored size of the values, without the length and checksum before each.</param>
 /// <param name="Damage">The defects. It is empty if the file is intact.</param>
 public sealed record ValueFileReport(string Path, long Length, ulong Number, long Values, long ValueBytes, ImmutableArray<FileDamage> Damage);
 

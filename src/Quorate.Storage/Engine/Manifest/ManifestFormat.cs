@@ -13,7 +13,8 @@ namespace Quorate.Storage.Engine;
 internal sealed record ManifestEdit(
     ulong NextFile, LogPosition? Position, IReadOnlyList<ulong> Removed, IReadOnlyList<(int Level, TableInfo Table)> Added)
 {
-    // True if a table's upper bound is not a key followed by a zero byte. Such an edit needs the record type EndsType.
+    // True if a table's upper bound is not a key followed by a zero byte, and so cannot be stored as the last key. Such
+    // an edit needs the record type EditWithEndsType.
     public bool HasEnds => Added.Any(static added => added.Table.End[^1] != 0);
 
     public void Write(ByteWriter writer)
@@ -73,8 +74,8 @@ internal sealed record ManifestEdit(
 /// Header: magic u64 | version u32 | generation u64 | crc u32.
 /// Record: length u32 | crc u32 | payload. The crc covers the generation, the record's offset, the length and the
 /// payload, so a stale or misdirected page is invalid.
-/// Payload: type u8, then an edit, or nothing for a seal. The writer puts an unsynced seal after each synced edit, so a
-/// seal proves that the preceding edit was durable.
+/// Payload: type u8, then an edit, or nothing for a seal. A seal is a commit marker: the writer puts one after each
+/// edit's fsync, without syncing it. It thus proves that the preceding edit was durable.
 /// </remarks>
 internal static class ManifestFormat
 {

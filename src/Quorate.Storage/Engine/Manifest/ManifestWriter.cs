@@ -20,8 +20,8 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
 
     private string FinalPath => EngineFiles.PathOf(directory, EngineFiles.Manifest);
 
-    // Continues an existing manifest that has no torn tail. It syncs the manifest first, because a killed process may
-    // have left it only in the page cache.
+    // Resumes appending to an existing manifest that has no torn tail. It syncs the manifest first, because a killed
+    // process may have left it only in the page cache.
     public void Continue(ManifestContent content)
     {
         using (IFile file = files.Open(FinalPath, OpenMode.ReadWrite)) { file.Sync(); }

@@ -7,8 +7,9 @@ namespace Quorate.Storage.Engine;
 /// <summary>A B+ tree that finds a position in the sorted list of a memtable's nodes.</summary>
 /// <remarks>
 /// <para>
-/// A page holds eight bytes of each key, taken from behind the prefix that all keys in its range share. A search
-/// therefore reads a node only when those bytes are equal (Graefe and Larson, "B-tree indexes and CPU caches", 2001).
+/// A page holds an abbreviated key ("abbrev") for each node: the eight bytes that follow the prefix that all keys in
+/// the page's range share. A search therefore reads a node only when those bytes are equal (Graefe and Larson, "B-tree
+/// indexes and CPU caches", 2001).
 /// </para>
 /// <para>
 /// The writer changes pages in place and readers take no lock, so a reader may get a wrong node and must check it
@@ -18,7 +19,7 @@ namespace Quorate.Storage.Engine;
 /// </remarks>
 internal sealed unsafe class MemIndex
 {
-    // A slot of a page has a node, a child page (except in a leaf), and a "head": the eight key bytes described above.
+    // A slot of a page has a node, a child page (except in a leaf), and an abbreviated key.
     private const int Slots = 32;
     private const int LineBytes = 64;
 
@@ -27,7 +28,7 @@ internal sealed unsafe class MemIndex
     private bool _hasFilledParent; // A split has filled a parent since the current group's descent.
 
     /// <param name="table">Provides the memory.</param>
-    /// <param name="head">The node before all others.</param>
+    /// <param name="head">The sentinel node at the head of the list.</param>
     public MemIndex(MemTable table, byte* head)
     {
         _table = table;
@@ -183,7 +184,7 @@ internal sealed unsafe class MemIndex
     private static byte* BoundOf(Page* page, int slot, byte* bound) =>
         slot + 1 < page->Count ? (byte*)Nodes(page)[slot + 1] : bound;
 
-    // Returns the last slot with a smaller head, or else the first slot. It reads no node.
+    // Returns the last slot with a smaller abbreviated key, or else the first slot. It reads no node.
     private static int LastBelow(Page* page, ulong head)
     {
         unchecked
@@ -281,8 +282,8 @@ internal sealed unsafe class MemIndex
         }
     }
 
-    // After a split, the keys of a page may share a longer prefix. Recomputing the heads reads every key, so it is done
-    // only if many heads are equal.
+    // After a split, the keys of a page may share a longer prefix. Recomputing the abbreviated keys reads every node,
+    // so it is done only if many of them are equal.
     private static void Narrow(Page* page, byte* bound)
     {
         int ties = 0;
@@ -336,8 +337,8 @@ internal sealed unsafe class MemIndex
         return page;
     }
 
-    // The header of a page. Arrays of heads, nodes and (except in a leaf) children follow it in memory. A child's range
-    // begins with its slot's node.
+    // The header of a page. Arrays of abbreviated keys, nodes and (except in a leaf) children follow it in memory. A
+    // child's range begins with its slot's node.
     private struct Page
     {
         public int Count;

@@ -11,12 +11,13 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 /// <remarks>
 /// A node (header | key | value) is complete before its pointer is published. It never moves, and only its link
-/// changes, so a reader sees a whole node or none. Readers ignore versions above their own sequence number. If
-/// <see cref="RecentNodes"/> had an older version of the key, a pointer to the oldest known version precedes the
-/// header, so that a scan skips the versions of a hot key in one step. In a large store most lookups find nothing here,
-/// which costs several CPU cache misses in the index. A Bloom filter of key prefixes therefore comes first. It keeps
-/// all bits of a prefix in one word, so it costs one miss (Putze, Sanders, Singler, "Cache-, hash- and space-efficient
-/// Bloom filters", 2007).
+/// changes, so a reader sees a whole node or none. Readers ignore versions above their own sequence number. New records
+/// are first staged, and then linked into the list in groups. If <see cref="RecentNodes"/>, a cache of the newest node
+/// of hot keys, had an older version of the key, a pointer to the oldest known version precedes the header, so that a
+/// scan skips the versions of a hot key in one step. In a large store most lookups find nothing here, which costs
+/// several CPU cache misses in the index. A Bloom filter of key prefixes therefore comes first. It keeps all bits of a
+/// prefix in one word, so it costs one miss (Putze, Sanders, Singler, "Cache-, hash- and space-efficient Bloom
+/// filters", 2007).
 /// </remarks>
 internal sealed unsafe class MemTable : Shared
 {
@@ -29,7 +30,7 @@ internal sealed unsafe class MemTable : Shared
     private const int KeysPerWord = 8; // The filter grows at this load, at which 5 % are false positives.
     private const int MinRecentSlots = 16;
     private const int MaxRecentSlots = 128 * 1024;
-    private const int RecordsPerSearch = 16; // RecentNodes is used above one search by the writer per 16 records.
+    private const int RecordsPerSearch = 16; // More than one search per 16 records enables RecentNodes.
 
     private readonly List<nint> _slabs = [];
     private readonly nint[] _staged = new nint[MaxStaged]; // Complete nodes that are not in the list yet.
@@ -235,7 +236,7 @@ internal sealed unsafe class MemTable : Shared
         return KeyRanges.Join(found);
     }
 
-    // Records the deleted ranges with their sequence numbers.
+    // Reports the deleted ranges with their sequence numbers, so that a backup knows what has changed.
     public void AddRangesTo(LastWrites writes)
     {
         if (_deleted is not { Ranges: var ranges }) { return; }
@@ -254,7 +255,7 @@ internal sealed unsafe class MemTable : Shared
                 && ranges.HasNewer(ranges.RangeFrom(lower, sequence), upper, after, sequence));
     }
 
-    // False if no key has the prefix with this BloomFilter.Hash.
+    // Tests the Bloom filter with the hash of a key prefix. False means that no key has that prefix.
     public bool MayContain(ulong hash)
     {
         ulong[] filter = _filter;
@@ -333,7 +334,7 @@ internal sealed unsafe class MemTable : Shared
 
     private static int WordOf(ulong hash, int words) => (int)Math.BigMul(hash, (ulong)words, out _);
 
-    // Three bits, which the low bits of the hash choose; the high ones choose the word.
+    // The low bits of the hash select three bits of a filter word. Its high bits select the word.
     private static ulong BitsOf(ulong hash) => unchecked((1UL << (int)(hash & 63)) | (1UL << (int)((hash >> 6) & 63)) | (1UL << (int)((hash >> 12) & 63)));
 
     // Creates or grows the RecentNodes cache when the writer often searches for rows that it has written.

@@ -12,7 +12,7 @@ internal sealed class CursorValues(bool fillsCache)
     private const int LargeAheadBytes = 32 * 1024;
     private const int MaxFiles = 64;
     private const int MaxHashedFiles = 2048;
-    private const int SingleReads = 8; // The first cache misses read no further, which suits short scans.
+    private const int SingleReads = 8; // Short scans gain nothing from read-ahead.
 
     private ValueReader? _bulk;
     private ValueReader?[] _large = [];
@@ -53,7 +53,7 @@ internal sealed class CursorValues(bool fillsCache)
         return (_large[index % MaxFiles] ??= new(LargeAheadBytes)).Read(file, pointer);
     }
 
-    // Null if the value's file has no hash of it.
+    // Returns the hash that the file stores for the value, for backups, or null if it has none.
     public ulong? FindHash(TableFile table, ValuePointer pointer)
     {
         if (!(_hashes ??= []).TryGetValue(pointer.File, out ValueHashes? hashes))

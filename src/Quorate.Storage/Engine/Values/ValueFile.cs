@@ -5,8 +5,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// An open value file (a blob file), which any thread may read. Each table that points into it holds a reference.
-/// <see cref="ValuePointer"/> explains large and bulk values.
+/// An open value file (a blob file), which any thread may read. Each table that points into it holds a reference. A
+/// bulk value, such as a Kafka batch, is neither compressed nor cached. Every other value is called large; it is cached
+/// and may be compressed.
 /// </summary>
 internal sealed class ValueFile : EngineFile
 {
@@ -59,8 +60,8 @@ internal sealed class ValueFile : EngineFile
 
     public override void DropCachedBlocks() => _cache?.DropFile(_cacheFile);
 
-    // FindCached, Load and Cache return a block that the caller must release, with the uncompressed value after
-    // ValueFormat.PrefixBytes.
+    // FindCached, Load and DecompressAndCache return a block that the caller must release, with the uncompressed value
+    // after ValueFormat.PrefixBytes.
     public Block? FindCached(ValuePointer pointer) => pointer.IsLarge ? _cache!.Find(_cacheFile, pointer.Offset) : null;
 
     // Bulk values bypass the cache, because a consumer that reads an old part of a stream would evict everything else.
@@ -75,7 +76,7 @@ internal sealed class ValueFile : EngineFile
     // Decompresses the verified bytes of a large value, and adds the result to the cache.
     public Block Cache(ValuePointer pointer, ReadOnlySpan<byte> stored) => Keep(pointer, Decompress(pointer, stored));
 
-    // As Cache, but without adding the value to the cache.
+    // As DecompressAndCache, but without adding the value to the cache.
     public Block Decompress(ValuePointer pointer, ReadOnlySpan<byte> stored)
     {
         Block block = _cache!.PoolFor(_cacheFile, pointer.Offset).Rent(ValueFormat.PrefixBytes + pointer.LargeLength);
@@ -171,7 +172,7 @@ internal sealed class ValueFile : EngineFile
     private static string? HeaderDefect(IFile file, ulong number, Span<byte> header) =>
         ValueFormat.CheckHeader(header[..EngineFiles.Read(file, 0, header, "the header")], number);
 
-    // Adds a value to the cache with the lowest priority, because a block of pointers serves many more keys.
+    // Adds a value to the cache with the lowest priority, because a table's block serves many more keys.
     private Block Keep(ValuePointer pointer, Block block)
     {
         _cache!.Add(_cacheFile, pointer.Offset, block, isScanned: true, CacheOverheadBytes);

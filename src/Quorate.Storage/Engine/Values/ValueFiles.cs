@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// The open value files by number, while tables are being written or opened. Tables that point into the same file share
-/// one object. It holds a reference to each file until it is disposed.
+/// The open value files (blob files) by number, while tables are being written or opened. Tables that point into the
+/// same file share one object. This collection holds a reference to each file until it is disposed.
 /// </summary>
 internal sealed class ValueFiles(IFileSystem files, string directory) : IDisposable
 {

@@ -4,9 +4,10 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Reads the hashes at the end of one value file, for one cursor. Backups compare these hashes instead of reading
-/// unchanged values. The hashes are not stored in the tables, because compactions rewrite those far more often.
-/// Files.md has the format.
+/// Reads the hashes at the end of one value file (a blob file), for one cursor. Backups compare these hashes instead of
+/// reading unchanged values. The hashes are not stored in the tables, because compactions rewrite those far more often.
+/// They are stored in checksummed pages of entries (value offset u32, hash u64), sorted by offset. A trailer has the
+/// offset of the first page.
 /// </summary>
 internal sealed class ValueHashes(ValueFile file)
 {

@@ -2,11 +2,13 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>Reads values on demand for one cursor, and reads ahead when the accesses are sequential.</summary>
+/// <summary>
+/// Reads values from value files (blob files) for one cursor, and reads ahead when the accesses are sequential.
+/// </summary>
 /// <param name="maxBytes">The limit of one read, unless a value is larger.</param>
 internal sealed class ValueReader(int maxBytes)
 {
-    private const int MaxGapBytes = 8 * 1024; // Reads of large values count as sequential across gaps of this size.
+    private const int MaxGapBytes = 8 * 1024; // The largest gap between sequential reads of large values.
 
     private ValueFile? _file;
     private Block? _part; // Holds _count bytes of the file, starting at _offset.
@@ -36,7 +38,7 @@ internal sealed class ValueReader(int maxBytes)
         if (file != _file || pointer.Offset < _offset || pointer.Offset + bytes > _offset + _count)
         {
             // Sequential access doubles the read-ahead. After a jump, expect a sequence as long as the previous one,
-            // because each value file holds a similar amount of a given stream.
+            // because each value file holds a similar amount of a given stream, such as a Kafka partition.
             int ahead = Math.Min(isSequential ? 2 * _inOrder : _inOrder, maxBytes);
             Load(file, pointer.Offset, Math.Max(bytes, ahead));
         }
@@ -68,7 +70,7 @@ internal sealed class ValueReader(int maxBytes)
         try { _count = file.ReadPart(offset, _part.Span[..limit]); }
         catch (IOException e) when (e is DiskException or CorruptFileException)
         {
-            // The bad part may lie beyond the requested value, which Find then reads alone.
+            // The bad part may lie beyond the requested value, which LoadValue then reads alone.
         }
     }
 }

@@ -4,7 +4,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Writes a value file. The file is part of the store only once a table in the manifest points into it.
+/// Writes a value file (a blob file), which stores long values outside the tables. The file is part of the store only
+/// once a table in the manifest points into it.
 /// </summary>
 internal sealed class ValueWriter : IDisposable
 {
