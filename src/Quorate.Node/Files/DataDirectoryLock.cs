@@ -42,7 +42,7 @@ public sealed class DataDirectoryLock : IDisposable
         string path = Path.Combine(root, FileName);
         if (Platform.IsWindows) { return new DataDirectoryLock(OpenExclusive(root, path)); }
 
-        // The class library is avoided here, because it takes its own lock on each file that it opens.
+        // This uses libc directly, because .NET takes its own lock on each file that it opens.
         SafeFileHandle file = Libc.OpenOrCreate(path);
         if (file.IsInvalid)
         {

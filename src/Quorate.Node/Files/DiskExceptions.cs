@@ -3,7 +3,7 @@ using Quorate.Core;
 
 namespace Quorate.Node.Files;
 
-// Converts an errno, a Windows error, or an exception of the class library that carries one, into a DiskException.
+// Converts an errno, a Windows error, or a System.IO exception that carries one, into a DiskException.
 internal static class DiskExceptions
 {
     public static DiskFault FaultOf(int errno) => errno switch
@@ -28,7 +28,7 @@ internal static class DiskExceptions
             or WindowsErrors.OtherDevice or WindowsErrors.InvalidFunction or WindowsErrors.TooManyLinks or WindowsErrors.NotSupported ? DiskFault.CannotLink : FaultOf(errno),
         errno, "link", path);
 
-    // The class library puts the raw errno or the Windows error (see WindowsErrors) into HResult, except for the errors
+    // .NET puts the raw errno or the Windows error (see WindowsErrors) into HResult, except for the errors
     // that have their own exception type.
     public static DiskException FromException(Exception failure, string operation, string path)
     {
@@ -46,7 +46,7 @@ internal static class DiskExceptions
             ? $"{Marshal.GetPInvokeErrorMessage(WindowsErrors.NumberOf(errno)).TrimEnd('.')} (error {WindowsErrors.NumberOf(errno)})"
             : $"{Marshal.GetPInvokeErrorMessage(errno)} (errno {errno})");
 
-    // True for the exceptions that the class library throws when a file operation fails, unless they are already
+    // True for the exceptions that .NET throws when a file operation fails, unless they are already
     // converted. Any other exception passes through.
     public static bool IsDiskError(Exception failure) =>
         failure is IOException or UnauthorizedAccessException && failure is not DiskException;

@@ -24,7 +24,7 @@ internal sealed class DiskWaits
 
     // These fields are estimates, so threads may overwrite each other's updates.
     private volatile bool _areFrequent;
-    private int _share; // The moving average of the share of sampled reads that waited, from 0 to FullShare.
+    private int _share; // The moving average of the fraction of sampled reads that waited, from 0 to RatioScale.
     private long _nextProbe;
     private long _probeOffset = -1;
 

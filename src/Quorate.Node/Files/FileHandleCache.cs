@@ -41,7 +41,7 @@ internal sealed class FileHandleCache(long maxOpen, Func<string, SafeFileHandle>
         }
     }
 
-    // Forgets a file that its owner is disposing of.
+    // Unregisters a file that its owner is disposing of.
     public void Remove(ReadFile file)
     {
         lock (_gate)

@@ -16,7 +16,8 @@ internal sealed partial class FileName
     // STATX_INO. Asking for timestamps would make the kernel update them with each write.
     private const int InodeOnly = 0x100;
 
-    // The system call is used directly, because older C libraries have no wrapper. 0: not available.
+    // The system call is used directly, because older C libraries have no wrapper. It is 0 where statx is not
+    // available.
     private static readonly nint StatCall = RuntimeInformation.ProcessArchitecture switch
     {
         Architecture.X64 when Platform.HasInodes => 332,
@@ -26,7 +27,8 @@ internal sealed partial class FileName
 
     private readonly string _path;
     private readonly SafeFileHandle _file;
-    private readonly (ulong Device, ulong Inode)? _id; // Null: only a missing name can be detected.
+    // Null if the identity is unknown. Then only a missing path can be detected.
+    private readonly (ulong Device, ulong Inode)? _id;
 
     /// <summary>Remembers a file that was just opened. It must stay open, which keeps its inode number valid.</summary>
     public FileName(string path, SafeFileHandle file)

@@ -6,7 +6,7 @@ using Quorate.Core;
 
 namespace Quorate.Node.Files;
 
-// The calls that the class library lacks, or whose errors it swallows: on .NET 10.0.12 for Linux, FlushToDisk and
+// The libc calls that .NET lacks, or whose errors it swallows: on .NET 10.0.12 for Linux, FlushToDisk and
 // Flush(true) return normally when fsync fails, because the native shim compares before it assigns. The error numbers
 // here are the same on Linux and macOS. Platform.Numbers has those that differ.
 internal static partial class Libc

@@ -14,7 +14,7 @@ internal sealed class LogFile : RealFile
     public LogFile(string path, string fullPath, SafeFileHandle handle, DiskWaits waits, ReserveFile reserve)
         : base(path, handle, waits, reserve) => (_fullPath, _name) = (fullPath, new(fullPath, handle));
 
-    protected override bool StartsWriteback => false; // A sync follows at once.
+    protected override bool StartsWriteback => false; // Early writeback is useless, because a sync follows at once.
 
     public override void Sync()
     {

@@ -5,7 +5,8 @@ using Quorate.Core;
 
 namespace Quorate.Node.Files;
 
-// One open file of the data directory.
+// An open file in the data directory. Small reads are timed, to detect whether they wait for the disk. A write that
+// finds the disk full deletes the ballast file (ReserveFile), if there is one, and retries.
 internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, ReserveFile? reserve = null) : IFile
 {
     public const int WritebackBytes = 512 * 1024;
@@ -33,6 +34,7 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
 
     public int Read(long offset, Span<byte> buffer)
     {
+        // The read will probably block, so a thread that serves clients first hands its pending work to other threads.
         if (waits.AreFrequent) { DoorThread.WillWait(); }
         long begin = Stopwatch.GetTimestamp();
         SafeFileHandle opened = BeginRead();

@@ -22,8 +22,8 @@ public readonly record struct DiskSpace(long TotalBytes, long FreeBytes)
     public long ReservedInodes => Math.Min(4096, TotalInodes / 4);
 
     /// <summary>
-    /// The free bytes, capped so that their share of the disk does not exceed the share of inodes that are free beyond
-    /// <see cref="ReservedInodes"/>.
+    /// The free bytes, reduced if inodes are scarcer than bytes. If only a tenth of the inodes is free, not counting
+    /// <see cref="ReservedInodes"/>, at most a tenth of the disk counts as usable.
     /// </summary>
     public long UsableBytes => TotalInodes == 0 ? FreeBytes : Math.Min(
         FreeBytes, (long)((double)TotalBytes * Math.Max(0, FreeInodes - ReservedInodes) / TotalInodes));
@@ -119,7 +119,7 @@ public sealed class RealFileSystem : IFileSystem
     /// </summary>
     internal SyncMode Syncs { get; init; }
 
-    /// <summary>The file that is deleted when a write finds the disk full.</summary>
+    /// <summary>The ballast file, which is deleted when a write finds the disk full.</summary>
     internal ReserveFile Reserve { get; }
 
     /// <summary>
@@ -280,7 +280,8 @@ public sealed class RealFileSystem : IFileSystem
         && path.AsSpan(NodeCore.WalDirectory.Length) is [] or ['/', ..];
 
     // Frees a descriptor or waits for one, and returns true if the caller should retry. Only the log and reopened files
-    // wait: a failed job is repeated, but a failure in the log, or in a read that applies an entry, would be fatal.
+    // wait: a failed flush or compaction is retried, but a failure in the log, or in a read that applies an entry,
+    // would be fatal.
     private bool TryGetDescriptor(DiskException refusal, bool isReopened = false) =>
         refusal.Fault == DiskFault.TooManyFiles && (_handles.TryFreeDescriptor()
             || ((isReopened || IsLogPath(refusal.FilePath)) && WaitForDescriptor?.Invoke(refusal) == true));
@@ -293,7 +294,7 @@ public sealed class RealFileSystem : IFileSystem
             int releases = Reserve.Releases;
             try
             {
-                // With these sharing flags, the class library takes only a shared lock. The directory's lock excludes
+                // With these sharing flags, .NET takes only a shared lock. The directory's lock excludes
                 // other nodes.
                 return Platform.IsWindows ? WindowsFiles.Open(full, how, access) : File.OpenHandle(full, how, access, FileShare.ReadWrite | FileShare.Delete);
             }

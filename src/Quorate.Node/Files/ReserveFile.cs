@@ -6,9 +6,9 @@ using Quorate.Core;
 namespace Quorate.Node.Files;
 
 /// <summary>
-/// Ballast files that keep disk space from other programs: bytes in one file, and inodes in a few empty ones. A write
-/// that finds the disk full deletes one of them and retries, so that the node can still log a deletion, flush it and
-/// compact it. Thread-safe.
+/// Ballast files that reserve disk space for emergencies. One file reserves bytes, and a few empty files reserve
+/// inodes. A write that finds the disk full deletes one of them and retries, so that the node can still log a deletion,
+/// flush it and compact it. Thread-safe.
 /// </summary>
 /// <param name="root">The data directory.</param>
 /// <param name="create">Creates a file of the given size. It returns false if there is no room. For tests.</param>
@@ -79,8 +79,8 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
         }
     }
 
-    // Linux keeps blocks that are allocated beyond the end of a file, so there the length stays 0 and copies of the
-    // file are empty. The class library's preallocation would ignore an exceeded quota.
+    // On Linux, the blocks are allocated beyond the end of the file. Its length stays 0, so a copy of the data
+    // directory does not include them. .NET's own preallocation would ignore an exceeded quota.
     private static bool TryCreate(string path, long bytes)
     {
         try

@@ -54,7 +54,9 @@ internal static class SavedText
         }
     }
 
-    /// <summary>Returns a whole file and replaces invalid bytes. PEM ignores any text around its blocks.</summary>
+    /// <summary>
+    /// Decodes a PEM file. Invalid bytes are replaced, because PEM ignores any text around its blocks.
+    /// </summary>
     public static string ToPem(ReadOnlyMemory<byte> file)
     {
         Encoding encoding = EncodingOf(ref file);

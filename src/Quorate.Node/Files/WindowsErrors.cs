@@ -1,6 +1,6 @@
 namespace Quorate.Node.Files;
 
-// Windows errors (winerror.h), as the class library reports them in HResult. They are negative, so none can be mistaken
+// Windows errors (winerror.h), as .NET reports them in HResult. They are negative, so none can be mistaken
 // for an errno.
 internal static class WindowsErrors
 {

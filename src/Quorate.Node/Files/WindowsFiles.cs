@@ -10,7 +10,7 @@ using Quorate.Core;
 namespace Quorate.Node.Files;
 
 /*
- * The Windows calls that RealFileSystem needs beyond the class library.
+ * The Windows calls that RealFileSystem needs beyond those of .NET.
  *
  * Deleting or replacing an open file takes effect at once, as on Linux. NTFS calls that POSIX semantics
  * (FILE_DISPOSITION_INFORMATION_EX, FILE_RENAME_INFORMATION). Without them, a deleted file keeps its name until it is
@@ -35,7 +35,7 @@ internal static partial class WindowsFiles
     private const uint ShareAll = 7;
     private const uint OpenExisting = 3;
     private const uint OpenAlways = 4;
-    private const uint AlsoDirectories = 0x02000000; // FILE_FLAG_BACKUP_SEMANTICS.
+    private const uint AlsoDirectories = 0x02000000; // FILE_FLAG_BACKUP_SEMANTICS, which allows opening a directory.
     private const uint LinkItself = 0x00200000; // FILE_FLAG_OPEN_REPARSE_POINT.
     private const uint ReplaceExisting = 1;
 

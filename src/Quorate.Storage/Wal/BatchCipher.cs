@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Wal;
 
 /// <summary>
-/// Encrypts and decrypts the records of batches. The checksum in the header covers the ciphertext, so recovery tells a
-/// torn batch from a damaged one without decrypting it. A result is valid until the next call.
+/// Encrypts and decrypts the records of batches. The checksum in the header covers the ciphertext, so recovery can find
+/// the end of the log without decrypting anything. A result is valid until the next call.
 /// </summary>
 internal sealed class BatchCipher(IRecordCipher cipher) : IDisposable
 {

@@ -17,8 +17,9 @@ internal enum BatchFlags : ushort
 }
 
 /// <summary>
-/// The 76 bytes before a batch's records; DESIGN.md has the layout. The header records the batch's own position, which
-/// exposes a stale or misdirected batch, the end of the previous batch, and how far the log was synced.
+/// The 76 bytes before the records of a write-ahead log batch; DESIGN.md has the layout. The header records the batch's
+/// own position, which exposes a stale or misdirected batch, the end of the previous batch, and how far the log was
+/// synced.
 /// </summary>
 internal readonly record struct BatchHeader
 {
@@ -65,7 +66,7 @@ internal readonly record struct BatchHeader
     /// <summary>Where the next batch of the segment begins.</summary>
     public long End => Position.Offset + Padded(BodyBytes);
 
-    /// <summary>Bytes of a batch with its header and its padding to whole sectors.</summary>
+    /// <summary>The size of a batch, including its header and its padding to whole sectors.</summary>
     public static long Padded(long bodyBytes) =>
         (Bytes + bodyBytes + SectorBytes - 1) / SectorBytes * SectorBytes;
 

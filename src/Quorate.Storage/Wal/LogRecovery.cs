@@ -3,11 +3,14 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Wal;
 
-/// <summary>Finds the segments, the end and the contents of a log, without changing its directory.</summary>
+/// <summary>
+/// Recovers a write-ahead log: finds its segments, its end and its contents, without changing any file.
+/// </summary>
 /// <remarks>
 /// Segments are linked backwards: the first batch of each records where the previous segment ended. A broken link or
 /// batch is either a torn write of unsynced data or corruption of synced data. Later headers decide which, because each
-/// records how far the log was synced when it was written (DESIGN.md, "Torn or damaged").
+/// records how far the log was synced when it was written (DESIGN.md, "Torn or damaged"). Each segment starts with a
+/// checkpoint batch, which repeats the state of all shards except their entries.
 /// </remarks>
 internal sealed class LogRecovery
 {
@@ -51,7 +54,7 @@ internal sealed class LogRecovery
 
     public WalRecovery Found { get; private set; } = new([], 0);
 
-    /// <summary>Where the last whole batch of the log ends.</summary>
+    /// <summary>Where the last valid batch of the log ends.</summary>
     public WalPosition End => _end;
 
     /// <summary>
@@ -211,6 +214,9 @@ internal sealed class LogRecovery
                 defect = WalRecord.Read(body, out WalRecord record, out ReadOnlySpan<byte> payload);
                 if (defect is not null) { throw new CorruptFileException(scan.Path, offset, defect); }
                 body = body[record.Bytes..];
+
+                // The rest of this batch is not checkpoint state. It has unsynced records that an earlier recovery
+                // rewrote.
                 if (record.Type == WalRecordType.Carried)
                 {
                     isState = false;
@@ -273,7 +279,7 @@ internal sealed class LogRecovery
     }
 }
 
-/// <summary>The entries of a shard while the log is replayed.</summary>
+/// <summary>Collects the Raft entries of one shard during replay.</summary>
 internal sealed class ReplayedEntries
 {
     private readonly List<LogEntry> _written = [];
@@ -291,8 +297,8 @@ internal sealed class ReplayedEntries
                 _copies[record.Index.Value] = Entry(record, payload);
                 break;
             case WalRecordType.Release:
-                // A release discards a prefix of the entries. The list has no gaps, so an entry's position follows from
-                // its index.
+                // A release (log compaction) discards a prefix of the entries. The list has no gaps, so an entry's
+                // position follows from its index.
                 ulong released = _written.Count == 0 ? 0 : record.Index.Value + 1 - Math.Min(record.Index.Value + 1, _written[0].Index.Value);
                 _written.RemoveRange(0, (int)Math.Min((ulong)_written.Count, released));
                 if (_copies.Count > 0 && _copies.Keys[^1] <= record.Index.Value) { _copies.Clear(); }

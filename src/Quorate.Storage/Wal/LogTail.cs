@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Wal;
 
 /// <summary>
-/// Prepares a log to continue in its last segment, because the disk has no room for a new one (DESIGN.md, "A full
-/// disk").
+/// Lets a write-ahead log reopen on a full disk. Recovery normally rewrites the unsynced records into a new segment. If
+/// there is no room for one, the log continues in its last segment instead (DESIGN.md, "A full disk").
 /// </summary>
 internal static class LogTail
 {

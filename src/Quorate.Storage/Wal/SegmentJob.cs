@@ -3,7 +3,7 @@ using Quorate.Core;
 namespace Quorate.Storage.Wal;
 
 /// <summary>
-/// The slow work of the log, for another thread: it creates the file of the next segment, and deletes surplus ones.
+/// A background job of the write-ahead log. It preallocates the next segment file, and deletes surplus ones.
 /// It touches no file that the log uses, and the log never waits for it.
 /// </summary>
 public sealed class SegmentJob
@@ -26,7 +26,7 @@ public sealed class SegmentJob
 
     internal DiskException? Failure { get; private set; }
 
-    /// <summary>Does the work. A later call of the log picks up the result or the I/O error.</summary>
+    /// <summary>Runs the job. The log collects the new segment or the I/O error later, on its own thread.</summary>
     public void Run()
     {
         try

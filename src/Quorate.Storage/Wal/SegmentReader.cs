@@ -4,7 +4,7 @@ using Quorate.Core;
 namespace Quorate.Storage.Wal;
 
 /// <summary>
-/// Reads the batches of one segment through a sliding buffer, so that a large file takes little memory.
+/// Reads the batches of one write-ahead log segment through a sliding buffer, so that a large file takes little memory.
 /// </summary>
 internal sealed class SegmentReader : IDisposable
 {
@@ -30,7 +30,7 @@ internal sealed class SegmentReader : IDisposable
 
     public bool IsEncrypted => _cipher is not null;
 
-    /// <summary>The only format version that it accepts.</summary>
+    /// <summary>The batch format version that this reader accepts.</summary>
     public ushort Version => IsEncrypted ? BatchHeader.EncryptedVersion : BatchHeader.CurrentVersion;
 
     /// <summary>The distance from the start of a batch to its first record.</summary>

@@ -1,7 +1,9 @@
 namespace Quorate.Storage.Wal;
 
 /// <summary>
-/// The result of scanning one segment: its prefix of valid batches, and what the headers after it reveal.
+/// The result of scanning one write-ahead log segment during recovery: its prefix of valid batches, and any valid
+/// headers after that prefix. Each header records how far the log was synced when it was written, which lets recovery
+/// distinguish a torn write from corruption.
 /// </summary>
 internal sealed class SegmentScan
 {

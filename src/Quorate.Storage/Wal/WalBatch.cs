@@ -14,7 +14,7 @@ public sealed class WalBatch
     // Clear frees a buffer that has grown beyond this size.
     private const int KeepBytes = 8 * 1024 * 1024;
 
-    // Each record counts in its own checksum and in the batch's. Below this size, reading it twice is cheaper than
+    // Each record is covered by its own checksum and by the batch's. Below this size, reading it twice is cheaper than
     // deriving one checksum from the other.
     private const int MinCombinedBytes = 4096;
 
@@ -25,13 +25,13 @@ public sealed class WalBatch
     /// <summary>An empty batch.</summary>
     public WalBatch() => Clear();
 
-    /// <summary>True if it holds nothing.</summary>
+    /// <summary>True if the batch has no records.</summary>
     public bool IsEmpty => _count == 0;
 
-    /// <summary>Bytes of its records.</summary>
+    /// <summary>The encoded size of the records.</summary>
     public int Bytes => _bytes.Length - BatchHeader.Bytes;
 
-    /// <summary>The memory that it keeps for its next use.</summary>
+    /// <summary>The size of the buffer, which is retained for reuse.</summary>
     public int Capacity => _bytes.Capacity;
 
     internal ReadOnlySpan<WalRecord> Records => _records.AsSpan(0, _count);
@@ -119,7 +119,7 @@ public sealed class WalBatch
         return Crc32C.Append(crc, _bytes.Written[covered..]);
     }
 
-    /// <summary>Header, records and padding, as they go to disk in one write.</summary>
+    /// <summary>Returns the header, the records and the padding, ready for a single write.</summary>
     internal ReadOnlySpan<byte> Seal(in BatchHeader header, int paddedBytes)
     {
         header.WriteTo(_bytes.Patch(0, BatchHeader.Bytes));

@@ -18,7 +18,7 @@ public sealed record WalSegmentItem(string File, ulong Sequence, long Bytes, str
 /// <summary>A batch with a valid header.</summary>
 /// <param name="File">The segment's path.</param>
 /// <param name="Offset">Where the batch begins.</param>
-/// <param name="Bytes">Its bytes with header and padding.</param>
+/// <param name="Bytes">Its size, including header and padding.</param>
 /// <param name="Kind">"records", "checkpoint" or "clean stop".</param>
 /// <param name="Synced">How far the log was synced when the batch was written.</param>
 /// <param name="FirstLive">The earliest segment that the log needed when the batch was written.</param>

@@ -23,14 +23,14 @@ public sealed record WalOptions
     public int SpareSegments { get; init; } = 4;
 
     /// <summary>
-    /// Live entries in a segment this far behind the newest are copied forward, so that it can be freed. The copy is
-    /// postponed while they fill much of the segment. Default: 3.
+    /// If a segment is this many segments older than the newest, the entries that are still needed are copied from it
+    /// to the newest, so that it can be freed. The copy is postponed while they fill much of the segment. Default: 3.
     /// </summary>
     public int MaxSegmentsBehind { get; init; } = 3;
 
     /// <summary>
-    /// A random number in every batch header, which keeps a client's value from being mistaken for a batch, and another
-    /// node's segment for this node's. It applies only to a new log. Default: 0, which suits only tests.
+    /// A random number in every batch header, so that recovery accepts neither a client's value that looks like a batch
+    /// nor a segment of another node. It applies only to a new log. Default: 0, which suits only tests.
     /// </summary>
     public ulong LogId { get; init; }
 

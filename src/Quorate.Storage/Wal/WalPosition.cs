@@ -2,10 +2,10 @@ namespace Quorate.Storage.Wal;
 
 /// <summary>A byte position in the log. Positions grow in the order of writing, across restarts too.</summary>
 /// <param name="Sequence">The segment's number; 0 is before the first segment.</param>
-/// <param name="Offset">Byte in the segment's file.</param>
+/// <param name="Offset">The byte offset in the segment's file.</param>
 public readonly record struct WalPosition(ulong Sequence, uint Offset) : IComparable<WalPosition>
 {
-    /// <summary>Before everything.</summary>
+    /// <summary>The position before the first segment.</summary>
     public static readonly WalPosition Zero;
 
     /// <inheritdoc/>

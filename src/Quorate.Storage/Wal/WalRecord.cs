@@ -43,7 +43,7 @@ public enum WalRecordType : byte
 /// <param name="Index">Index of the entry or position; the commit index of a hard state; 0 for tombstones.</param>
 /// <param name="Term">Term of the entry, position or hard state; 0 for tombstones.</param>
 /// <param name="Extra">The entry's kind, the hard state's vote, the tombstone's replica; 0 otherwise.</param>
-/// <param name="Bytes">Its bytes on disk.</param>
+/// <param name="Bytes">Its encoded size.</param>
 internal readonly record struct WalRecord(
     WalRecordType Type, ShardId Shard, LogIndex Index, Term Term, ulong Extra, int Bytes)
 {
@@ -81,7 +81,7 @@ internal readonly record struct WalRecord(
     public static void Seal(Span<byte> record) =>
         BinaryPrimitives.WriteUInt32LittleEndian(record[4..], Checksum(record));
 
-    /// <summary>As <see cref="Seal"/>, and appends the record to its batch's checksum in the same pass.</summary>
+    /// <summary>As <see cref="Seal"/>, and extends its batch's checksum over the record in the same pass.</summary>
     public static uint SealAndAppend(uint batchCrc, Span<byte> record)
     {
         ReadOnlySpan<byte> body = record[PrefixBytes..];
@@ -92,7 +92,7 @@ internal readonly record struct WalRecord(
     }
 
     /// <summary>Reads the record at the start of these bytes.</summary>
-    /// <returns>What is wrong with it; null if nothing is.</returns>
+    /// <returns>A description of the defect, or null if the record is valid.</returns>
     public static string? Read(ReadOnlySpan<byte> from, out WalRecord record, out ReadOnlySpan<byte> payload)
     {
         record = default;

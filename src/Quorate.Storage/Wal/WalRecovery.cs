@@ -15,7 +15,7 @@ public sealed record RecoveredShard(
     ShardId Shard, HardState HardState, LogPosition Released, ImmutableArray<LogEntry> Entries,
     ImmutableArray<ReplicaId> Tombstones);
 
-/// <summary>What was found when the log was opened.</summary>
-/// <param name="Shards">Ordered by id.</param>
+/// <summary>The state that recovery read from the write-ahead log.</summary>
+/// <param name="Shards">The state of each shard, ordered by id.</param>
 /// <param name="TornBytes">The known size of the torn writes that recovery dropped; 0 after a clean stop.</param>
 public sealed record WalRecovery(ImmutableArray<RecoveredShard> Shards, long TornBytes);

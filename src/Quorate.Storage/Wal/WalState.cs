@@ -36,7 +36,7 @@ internal sealed class EntryRun(WalSegment segment, ulong first, ulong last, long
 
     public ulong Last { get; private set; } = last;
 
-    /// <summary>Bytes of their records, an estimate after <see cref="Cut"/>.</summary>
+    /// <summary>The total size of their records. It is an estimate after <see cref="Cut"/>.</summary>
     public long Bytes { get; private set; } = bytes;
 
     /// <summary>The offsets of the batches that hold them, if <see cref="WalSegment.IsIndexed"/>.</summary>
@@ -65,11 +65,13 @@ internal sealed class WalShard(ShardId id)
 
     public HardState HardState { get; private set; }
 
+    // The position up to which log compaction has discarded the entries.
     public LogPosition Released { get; private set; }
 
     /// <summary>Index of the last entry, or of <see cref="Released"/> if there is none.</summary>
     public ulong LastIndex { get; private set; }
 
+    // The replicas of this shard that were removed from this node.
     public SortedSet<ReplicaId> Tombstones { get; } = [];
 
     /// <summary>
@@ -105,7 +107,7 @@ internal sealed class WalShard(ShardId id)
         }
     }
 
-    /// <summary>The run that holds an entry, if it is needed.</summary>
+    /// <summary>Returns the run that holds an entry, or null if the entry is not live.</summary>
     public EntryRun? RunOf(ulong index) => Runs.Find(run => run.First <= index && index <= run.Last);
 
     private void Append(ulong index, int bytes, WalSegment segment)
@@ -218,7 +220,8 @@ internal sealed class WalState
     }
 
     /// <summary>
-    /// Applies recovered records. Their indexes need not be consecutive, because copies may follow later entries.
+    /// Applies recovered records. Their indexes need not be consecutive, because an entry that was copied out of an old
+    /// segment may follow later entries.
     /// </summary>
     public void Replay(WalBatch batch, WalSegment segment)
     {

@@ -2,8 +2,9 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Wal;
 
-// Creates, rotates and frees segments, and copies the entries of lagging shards out of old ones. An entry is live until
-// its shard releases or replaces it. A checkpoint is the first batch of a segment, with the state of all shards.
+// Creates, rotates and frees segments, and copies live entries out of old ones so that those can be freed. An entry is
+// live until its shard discards it by log compaction or overwrites it. A checkpoint is the first batch of a segment,
+// with the state of all shards except their entries. A spare is a freed segment file that is kept for reuse.
 public sealed partial class WriteAheadLog
 {
     private const int MaxBatchBytes = 1024 * 1024 * 1024;
@@ -14,8 +15,8 @@ public sealed partial class WriteAheadLog
     private const string JobFileName = "next.tmp";
     private const string OwnFileName = "short.tmp";
 
-    private int _firstInChain; // The index in _chain of the first needed segment. The next sync frees earlier ones.
-    private WalSegment? _next; // Has its full length and a durable name; holds no batch of its own.
+    private int _firstInChain; // The index in _segments of the first needed segment. The next sync frees earlier ones.
+    private WalSegment? _next; // The preallocated next segment. Its name is durable, and it has no valid batch yet.
     private SegmentJob? _job;
     private long _lateBytes; // The length of the last segment that a job did not finish in time.
     private long _periodBytes; // Written since the last EndPeriod.
@@ -23,7 +24,7 @@ public sealed partial class WriteAheadLog
     private bool _mayShorten; // TryShrink has not tried to switch to a short segment in this period.
     private bool _copying;
 
-    // A severe case of _isShortOfSpace: the disk was full at opening, or even a short segment did not fit.
+    // A severe case of _isLowOnSpace: the disk was full at opening, or even a short segment did not fit.
     private bool _isOutOfSpace;
 
     // Set when the disk has no room for a segment. Cleared when one of at least SegmentBytes / 4 fits.
@@ -69,7 +70,8 @@ public sealed partial class WriteAheadLog
 
         try
         {
-            long nextBytes = _next is null ? NextBytes : 0; // Before TakeSurplus lowers DiskBytes, so a busy log grows.
+            // Computed before RemoveSurplusSpares lowers DiskBytes, so that the segments of a busy log grow.
+            long nextBytes = _next is null ? NextBytes : 0;
             DeleteAndPrepare(TakeSurplus(), nextBytes);
             if (!HasJobs && _chain.Count - 1 >= _options.MaxSegmentsBehind) { CopyOldest(); }
         }
@@ -123,7 +125,7 @@ public sealed partial class WriteAheadLog
         return true;
     }
 
-    // The new segment has room for copies of all live entries, so that every older segment can go.
+    // The new segment has room for copies of all live entries, so that every older segment can be freed.
     private bool TryShorten()
     {
         if (!_mayShorten) { return false; }
@@ -194,7 +196,7 @@ public sealed partial class WriteAheadLog
         return true;
     }
 
-    // Makes the next segment current. It has room for the checkpoint in _own and this many more bytes.
+    // Makes the next segment current. It has room for the checkpoint in _controlBatch and this many more bytes.
     private void OpenNext(long bytes)
     {
         long minBytes = BatchHeader.Padded(BodyBytesOf(_own)) + bytes + BatchHeader.Padded(0);
@@ -319,7 +321,7 @@ public sealed partial class WriteAheadLog
 
     // Copies the live entries of the oldest segment to the newest, so that the oldest can be freed. If they fill much
     // of a segment, copying fills the log nearly as fast as it frees it, so it waits until three quarters of the log
-    // are dead.
+    // hold no live entries.
     private void CopyOldest()
     {
         while (_chain[_firstInChain].NeededRuns == 0 && _firstInChain < _chain.Count - 1) { _firstInChain++; }
@@ -385,8 +387,8 @@ public sealed partial class WriteAheadLog
     }
 
     // Locates the live entries of a segment. This blocks all writes, so it reads only the batches with live entries if
-    // their offsets are known (IsIndexed). If an entry was replaced within the segment, its last record there is the
-    // live one.
+    // their offsets are known (HasBatchOffsets). If an entry was replaced within the segment, its last record there is
+    // the live one.
     private SortedDictionary<(ShardId Shard, LogIndex Index), LiveRecord> FindLive(
         SegmentReader reader, WalSegment segment)
     {

@@ -8,7 +8,9 @@ namespace Quorate.Storage.Wal;
 /// </summary>
 /// <remarks>
 /// Call <see cref="Write"/> any number of times, then <see cref="Sync"/> once, then <see cref="PrepareNext"/>.
-/// DESIGN.md describes the format and the recovery.
+/// The log is a series of preallocated segment files, which hold checksummed batches of records. An entry is live until
+/// log compaction discards it or a newer entry replaces it. A segment without live entries is reused. DESIGN.md
+/// describes the format and the recovery.
 /// </remarks>
 public sealed partial class WriteAheadLog : IDisposable
 {
@@ -59,7 +61,7 @@ public sealed partial class WriteAheadLog : IDisposable
     /// <summary>Bytes on disk, spare segments included.</summary>
     public long DiskBytes => _chain.Sum(segment => segment.Length) + _free.Sum(segment => segment.Length) + (_next?.Length ?? 0);
 
-    /// <summary>Segments that the log consists of, the one being written included.</summary>
+    /// <summary>The number of segments in use, including the current one.</summary>
     public int Segments => _chain.Count;
 
     private WalSegment Current => _chain[^1];
@@ -263,7 +265,8 @@ public sealed partial class WriteAheadLog : IDisposable
         _end = new WalPosition(Current.Sequence, Current.End);
     }
 
-    // The first write into a page fills it. The kernel would otherwise read the page from the disk if it is not cached.
+    // The first write into a page is padded to the end of that page. The kernel would otherwise read the page from the
+    // disk if it is not cached.
     private int BytesToWrite(long start, long end)
     {
         long lastPage = (end - 1) / _options.PageBytes * _options.PageBytes;
@@ -286,7 +289,7 @@ public sealed partial class WriteAheadLog : IDisposable
         _synced = _end;
         (_bytesPerSync, _unsyncedBytes) = (((7 * _bytesPerSync) + _unsyncedBytes) / 8, 0);
 
-        // The batch that says these segments are not needed is durable now: their files may be reused.
+        // The header that marks the segments before _firstLiveIndex as obsolete is now durable, so they may be reused.
         if (_firstInChain == 0) { return; }
         foreach (WalSegment freed in _chain[.._firstInChain])
         {

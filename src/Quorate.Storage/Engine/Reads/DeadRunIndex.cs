@@ -4,11 +4,10 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// Remembers dead runs: key ranges without a live row, in which a cursor had to step over many tombstones. Later
-/// cursors skip each run with one seek. The index is in memory only, and does not affect results. Only the owner (the
-/// engine's writer thread) changes <see cref="Runs"/>. Readers on other threads queue reports of the runs that they
-/// find.
+/// cursors skip each run with one seek. The index is in memory only, and does not affect results. Only the engine's
+/// writer thread changes <see cref="Runs"/>. Readers on other threads queue reports of the runs that they find.
 /// </summary>
-/// <param name="ownerSequence">The sequence number of the owner's last write.</param>
+/// <param name="ownerSequence">Returns the sequence number of the engine's last write.</param>
 internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
 {
     /// <summary>The minimum number of deleted rows in a run. Shorter runs are cheaper to scan.</summary>
@@ -26,7 +25,7 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
     private long _reportBytes;
     private int _unusedPeriods;
 
-    /// <summary>The runs as of the owner's last write.</summary>
+    /// <summary>The runs as of the engine's last write.</summary>
     public DeadRuns? Runs { get; private set; }
 
     /// <summary>The number of steps over deleted rows so far. Concurrent updates may be lost.</summary>
@@ -46,7 +45,7 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
         if (Runs is not null && ++_unusedPeriods > MaxUnusedPeriods) { Runs = null; }
     }
 
-    /// <summary>Records a put by the owner, which splits the run that contains the key.</summary>
+    /// <summary>Records a put, which splits the run that contains the key.</summary>
     public void Written(ReadOnlySpan<byte> key)
     {
         if (Runs is null || DeadRuns.Find(Runs, key, out _, out _) is not { Run: var run }) { return; }
@@ -83,13 +82,13 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
 
     /// <summary>
     /// Returns the runs that a reader may skip. Read views with the same sequence number use each other's reports
-    /// immediately, because the owner of an idle store seldom calls <see cref="TakeReports"/>. Thread-safe.
+    /// immediately, because the writer of an idle store seldom calls <see cref="TakeReports"/>. Thread-safe.
     /// </summary>
     public DeadRuns? RunsFor(DeadRunHints reader, ulong sequence) =>
         _reported is { } reported && reported.Sequence == sequence && !reader.IsOwner ? reported.Runs : reader.Runs;
 
     /// <summary>
-    /// Adds the reported runs. If the owner has written since a report's view, it scans that run again.
+    /// Adds the reported runs. If there were writes after a report's sequence number, it scans that run again.
     /// </summary>
     public void TakeReports(ReadState state)
     {
@@ -107,7 +106,8 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
         }
     }
 
-    // A list that grows back into a run would leave an empty run between any two rows, and cursors would look up each.
+    // True if the keys differ only by 1 in their last byte. No run is kept between such keys. Otherwise, writing
+    // sequential keys into a run would leave a useless run between every two rows, and slow down cursors.
     private static bool AreNeighbors(ReadOnlySpan<byte> low, ReadOnlySpan<byte> high) =>
         !low.IsEmpty && low.Length == high.Length && low[^1] + 1 == high[^1] && low[..^1].SequenceEqual(high[..^1]);
 
@@ -138,7 +138,7 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
                 if (rows.TrySkipDeleted()) { continue; }
                 Add(new(from, rows.Key.ToArray()));
                 from = [.. rows.Key, 0];
-                steps -= MinSkips; // A change of the tree costs as much as these steps.
+                steps -= MinSkips; // Charge for the update of the tree, which costs about this many steps.
                 rows.Next();
             }
 
@@ -169,6 +169,7 @@ internal sealed class DeadRunIndex(Func<ulong> ownerSequence)
         if (Runs?.Bytes > MaxBytes) { Runs = null; }
     }
 
+    // The runs that views at one sequence number share until the writer applies their reports.
     private sealed record Reported(ulong Sequence, DeadRuns? Runs);
 }
 

@@ -1,8 +1,8 @@
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Disjoint key ranges in which every row is deleted. The treap is immutable, so a read view keeps the version that
-/// matches its snapshot while the engine continues to write. Null is the empty tree.
+/// A node of a treap of dead runs: disjoint key ranges in which every row is deleted. The treap is immutable, so a read
+/// view keeps the version that matches its snapshot while the engine continues to write. Null is the empty tree.
 /// </summary>
 internal sealed class DeadRuns(KeyRange run, ulong priority, DeadRuns? left, DeadRuns? right)
 {

@@ -4,15 +4,15 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// Merges several sources (memtables and sorted runs) into one. For each key it returns the record of the newest
-/// source, unless a range tombstone of a newer source hides that record.
+/// source, unless a range tombstone of a newer source covers that record.
 /// </summary>
 /// <param name="sources">The sources, newest first.</param>
 /// <param name="showsHidden">
-/// True to stop at hidden records too. The caller then skips them with <see cref="TrySkipDeleted"/>.
+/// True to stop at covered records too. The caller then skips them with <see cref="TrySkipDeleted"/>.
 /// </param>
 internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = false) : SourceCursor
 {
-    // The newest source with deleted ranges, or -1.
+    // The newest source with range tombstones, or -1.
     private readonly int _hiding = Array.FindIndex(sources, static source => source.HidesOlder);
     private ByteWriter? _key;
     private int _current = -1;
@@ -39,7 +39,7 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
     // True if the current record comes from the last source, so no other source has its key.
     public bool IsInOldest => _current == sources.Length - 1;
 
-    // False if no newer source has deleted ranges, so that no range can hide the current record.
+    // False if no newer source has range tombstones, so that none can cover the current record.
     public bool MayBeHidden => _hiding >= 0 && _current > _hiding;
 
     public override void SeekFirst()
@@ -121,7 +121,8 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
     }
 
     /// <summary>
-    /// If the current row is deleted or hidden, takes one step in the cursor's direction and returns true.
+    /// If the current row is a tombstone or is covered by a range tombstone, takes one step in the cursor's direction
+    /// and returns true.
     /// </summary>
     public bool TrySkipDeleted()
     {

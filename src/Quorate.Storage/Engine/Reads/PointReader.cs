@@ -8,7 +8,7 @@ namespace Quorate.Storage.Engine;
 /// filter. One thread uses it at a time, and it reuses its buffers.
 /// </summary>
 /// <remarks>
-/// A returned value points into its block, which the reader holds until <see cref="Release"/>. Once it holds the
+/// A returned value points into its block, which the reader pins until <see cref="Release"/>. Once it has pinned the
 /// maximum number of blocks it copies values instead, which bounds the memory pinned outside the cache. A separated
 /// value is stored in a value file (a blob file). Its head is its length and the leading bytes, if any, that the table
 /// keeps. For any other value, the head is the whole value.
@@ -17,7 +17,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
 {
     private const int MaxHeld = 32;
     private const int MaxPrefetched = 64;
-    private const int MaxSkips = 4; // Tombstones that TryGetFirst skips before it opens a cursor.
+    private const int MaxSkips = 4; // Tombstones that TryGetFirstHead skips before it opens a cursor.
     private const int MaxDemand = 64;
 
     private readonly TableCursor _cursor = new(BlockUse.Point);
@@ -129,6 +129,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
         return false;
     }
 
+    // Finds the first live key that has the prefix and is not less than from.
     public bool TryGetFirstHead(
         IStoreReader store, ReadState state, ulong sequence, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from,
         out ReadOnlySpan<byte> key, out ValueHead head)
@@ -290,9 +291,10 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
         return value;
     }
 
-    // Finds the first record at or after a key, which may be a tombstone. Of equal keys, the newest source wins. The
-    // state machine's versions of a key may lie in many files, and the newest file need not have the newest version. A
-    // file can be skipped only if all its keys were written before the one already found.
+    // Finds the first record at or after a key, which may be a tombstone. Of equal keys, the newest source wins. A
+    // state machine with MVCC stores each version as its own key, with a common prefix and a logical write time. The
+    // versions may lie in many files, and the newest file need not have the newest version. A file is therefore skipped
+    // by age only if all its keys have an earlier write time than the key already found.
     private unsafe bool TryFindFirst(
         ReadState state, ulong sequence, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from,
         out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value, out bool isTombstone)
@@ -352,7 +354,10 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
     }
 }
 
-/// <summary>Pools of point readers and views, so that a point read allocates nothing.</summary>
+/// <summary>
+/// Pools of point readers and views, so that a point read allocates nothing. It also gives views access to the engine's
+/// shared state.
+/// </summary>
 internal sealed class PointReaders(EngineContext context)
 {
     private const int MaxKept = 32; // More than the number of threads that read at once.

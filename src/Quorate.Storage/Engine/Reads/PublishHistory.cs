@@ -4,8 +4,8 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// Maps recent applied Raft indexes to the engine's sequence numbers. It has an item for each
-/// <see cref="StorageEngine.Publish"/> that made new writes visible. Sequence numbers differ between replicas, so
-/// readers identify a point in time by its log index. Thread-safe.
+/// <see cref="StorageEngine.Publish"/> that made new writes visible to readers. Sequence numbers differ between
+/// replicas, so readers identify a point in time by its log index. Thread-safe.
 /// </summary>
 internal sealed class PublishHistory
 {
@@ -24,9 +24,9 @@ internal sealed class PublishHistory
         }
     }
 
-    // Returns a sequence number that all writes of later entries exceed, or null if the history is too short. A publish
-    // at one index can include the first writes of the next entry, so this uses the last publish before the given
-    // index.
+    // Returns a sequence number below those of all writes by entries after the given index, or null if the history is
+    // too short. A publish at index N can already include some writes of entry N + 1, so this uses the last publish at
+    // a lower index.
     public ulong? SequenceBefore(LogIndex entry)
     {
         using (Exclusive.Enter(_gate))

@@ -1,9 +1,9 @@
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Caches a 128-bit value (a note) for each key range, until that range is written. Backups store range hashes here
-/// through <see cref="Core.IReadView.KeepNotes"/>, to avoid reading unchanged ranges again. Flushes record the last
-/// write to each range, and readers search the memtables for later ones, so the write path does no extra work.
+/// Caches a 128-bit value (a note) for each key range, until that range is written. Backups store the hash of each
+/// range here through <see cref="Core.IReadView.KeepNotes"/>, to avoid reading unchanged ranges again. Flushes record
+/// the last write to each range, and readers search the memtables for later ones, so the write path does no extra work.
 /// Thread-safe.
 /// </summary>
 internal sealed class RangeNotes
@@ -13,8 +13,8 @@ internal sealed class RangeNotes
     private UInt128[] _notes = [];
     private ulong _notedAt;
 
-    // A flush records its writes in the result. It must call EndFlush before its memtable leaves the engine's read
-    // state.
+    // Returns a tracker in which a flush records its writes. The flush must call EndFlush before its memtable leaves
+    // the engine's read state.
     public LastWrites BeginFlush()
     {
         using (Exclusive.Enter(_gate)) { return new(_flushed.Lowers); }
@@ -25,6 +25,8 @@ internal sealed class RangeNotes
         using (Exclusive.Enter(_gate)) { _flushed.Add(writes); }
     }
 
+    // Replaces all notes with those that a view has computed at this sequence number. Each range ends where the next
+    // begins.
     public void Keep(IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges, ulong sequence)
     {
         var flushed = new LastWrites([.. ranges.Select(static range => range.Lower)]);
@@ -103,6 +105,7 @@ internal sealed class LastWrites(byte[][] lowers)
         }
     }
 
+    // Merges another tracker, whose ranges may differ from these.
     public void Add(LastWrites other)
     {
         for (int at = 0; at < other.Lowers.Length; at++)

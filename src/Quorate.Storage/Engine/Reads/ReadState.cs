@@ -19,7 +19,7 @@ internal sealed class ReadState : Shared
         tables.Acquire();
     }
 
-    // The flushed state, which has no memtables.
+    // Creates a state of only the flushed data, without memtables.
     public ReadState(TableSet tables)
     {
         MemTables = [];
@@ -32,7 +32,8 @@ internal sealed class ReadState : Shared
     public TableSet Tables { get; }
 
     // Opens a cursor as of a sequence number. It also stops at tombstones and at rows covered by range tombstones,
-    // which the caller must skip. It may ignore range tombstones outside the bounds.
+    // which the caller must skip. It may ignore range tombstones outside the bounds. Dead runs are key ranges known to
+    // have no live row, which it treats like range tombstones.
     public MergingCursor OpenCursor(
         ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, DeadRuns? dead,
         BlockUse use = BlockUse.Scan, Action<byte[]>? skipped = null)
@@ -44,7 +45,8 @@ internal sealed class ReadState : Shared
         return new(sources, showsHidden: true);
     }
 
-    // For jobs: opens a cursor on the memtables and the given number of newest runs, including their tombstones.
+    // For background jobs: opens a cursor on the memtables and the given number of newest sorted runs, including their
+    // tombstones.
     public MergingCursor OpenNewest(int runs, ulong sequence)
     {
         var sources = new SourceCursor[MemTables.Length + runs];
@@ -52,7 +54,7 @@ internal sealed class ReadState : Shared
         return new(sources);
     }
 
-    // True if a deleted range may contain a key with the prefix.
+    // True if a range tombstone may cover a key with the prefix.
     public bool HasRangesIn(ReadOnlySpan<byte> prefix, ulong sequence)
     {
         foreach (MemTable table in MemTables)

@@ -7,14 +7,14 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// A row cache of small records, indexed by whole key. A hit takes a tenth of the time of a lookup through memtables
-/// and tables. Readers fill it on any thread. The owner (the engine's writer thread) invalidates the keys that it
-/// writes, and sizes the cache by its misses.
+/// and tables. Readers fill it on any thread. The engine's writer thread invalidates the keys that it writes, and
+/// adjusts the cache's size to the miss rate.
 /// </summary>
 /// <remarks>
-/// Each key hashes to a mark: an array element with the sequence number of the last write to any key with that hash. A
-/// record is valid only if it was read at or after that write, and only for views that have seen the write. A view
-/// therefore never gets a newer or older value than its own, and the owner needs no lock. Records are appended to a
-/// ring buffer that overwrites the oldest, so nothing is allocated or moved.
+/// Each key hashes to a stripe, which stores the sequence number of the last write to any of its keys. A
+/// record is valid only if it was read at or after that write, and only for views (read snapshots) that include the
+/// write. A view therefore never gets a newer or older value than its own, and the writer needs no lock. Records are
+/// appended to a ring buffer that overwrites the oldest, so nothing is allocated or moved.
 /// </remarks>
 internal sealed class RecordCache
 {
@@ -27,18 +27,18 @@ internal sealed class RecordCache
     // Ring bytes per slot. The slots outnumber the records about two to one, so a slot outlives its record in the ring.
     // That reveals the misses that a larger ring would avoid.
     private const int BytesPerSlot = 64;
-    private const int BytesPerMark = 256; // Ring bytes per mark. The marks should stay in the CPU cache.
+    private const int BytesPerMark = 256; // Ring bytes per stripe. The stripes should stay in the CPU cache.
     private const int StartBytes = 4; // The leading bytes of a key, which identify the type of row.
 
     private readonly Partition[] _partitions = new Partition[PartitionCount];
-    private readonly ulong[] _written; // By mark: the sequence number of the last write.
+    private readonly ulong[] _written; // For each stripe, the sequence number of the last write.
 
     // By a hash of a key's first bytes: the sequence number of the last range deletion.
     private readonly ulong[] _deleted = new ulong[256];
     private ulong _since; // Older views and records are not served.
 
-    /// <param name="bytes">The capacity for records, a power of two. Slots and marks take a sixth more.</param>
-    /// <param name="sequence">The sequence number of the owner's last write.</param>
+    /// <param name="bytes">The capacity for records, a power of two. Slots and stripes take a sixth more.</param>
+    /// <param name="sequence">The sequence number of the engine's last write.</param>
     public RecordCache(long bytes, ulong sequence)
     {
         Bytes = bytes;
@@ -59,7 +59,7 @@ internal sealed class RecordCache
         return (lookups, avoidable, added);
     }
 
-    /// <summary>Invalidates a key that the owner is about to write.</summary>
+    /// <summary>Invalidates a key that the engine is about to write.</summary>
     /// <param name="hash">See <see cref="HashOf"/>.</param>
     /// <param name="sequence">The write's sequence number, which no view has seen yet.</param>
     public void Written(ulong hash, ulong sequence) => _written[MarkOf(hash)] = sequence;
@@ -85,7 +85,7 @@ internal sealed class RecordCache
         Partition partition = _partitions[hash >> 60];
         using (Exclusive.Enter(partition))
         {
-            // The mark is read under the lock. A reader that added a newer record had seen its write, so this thread
+            // The stripe is read under the lock. A reader that added a newer record had seen its write, so this thread
             // sees that write too.
             ulong written = LastWrite(hash, key);
             if (partition.TryFind(hash, key, written, out ulong readAt, out ReadOnlySpan<byte> found)
@@ -113,7 +113,7 @@ internal sealed class RecordCache
         }
     }
 
-    /// <summary>Prefetches a key's mark and bucket into the CPU cache.</summary>
+    /// <summary>Prefetches a key's stripe and bucket into the CPU cache.</summary>
     public void PrefetchBucket(ulong hash)
     {
         Prefetch(ref _written[MarkOf(hash)]);
@@ -135,7 +135,7 @@ internal sealed class RecordCache
         }
     }
 
-    /// <summary>The hash that selects a key's partition, bucket and mark.</summary>
+    /// <summary>The hash that selects a key's partition, bucket and stripe.</summary>
     public static ulong HashOf(ReadOnlySpan<byte> key) => BloomFilter.Hash(key);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -144,7 +144,7 @@ internal sealed class RecordCache
         if (Sse.IsSupported) { Sse.Prefetch0(Unsafe.AsPointer(ref at)); }
     }
 
-    // Returns the key's index in _deleted. A shorter key cannot lie in a range that is recorded there.
+    // Returns the key's index in _lastRangeDeleteByPrefix. A shorter key cannot lie in a range that is recorded there.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int StartOf(ReadOnlySpan<byte> key) => key.Length < StartBytes ? 0 : key[0] ^ key[StartBytes - 1];
 
@@ -155,8 +155,8 @@ internal sealed class RecordCache
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private int MarkOf(ulong hash) => (int)(hash & (ulong)(_written.Length - 1));
 
-    // Record: Head | key | value, aligned to 8 bytes. Slot: tag (24 bits) | the record's position in units of 8 bytes,
-    // counted across all laps of the ring.
+    // Record: RecordHeader | key | value, aligned to 8 bytes. Slot: tag (24 bits) | the record's position in units of 8
+    // bytes, counted from the start, without wrapping around.
     private sealed class Partition(int bytes)
     {
         private const int TagShift = 40;
@@ -166,7 +166,7 @@ internal sealed class RecordCache
         private readonly byte[] _ring = ByteArrays.AllocateUninitialized(bytes); // Unwritten pages take no memory.
         private readonly ulong[] _slots = new ulong[bytes / BytesPerSlot];
 
-        // For each 1/16 of the ring, over the last four passes: an upper bound on the ReadAt of its records.
+        // For each 1/16 of the ring, over the last four passes: an upper bound on the ReadSequence of its records.
         private readonly ulong[] _lastReads = new ulong[4 * SectorsPerLap];
         private long _end = 8; // The position of the next record. 0 means an empty slot.
         private int _lookups;

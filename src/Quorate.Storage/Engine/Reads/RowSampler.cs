@@ -8,7 +8,8 @@ public delegate void RowWeigher(ReadOnlySpan<byte> key, long bytes);
 /// <summary>Estimates how the size of a store is distributed over its keys.</summary>
 public static class RowSampler
 {
-    private const int Samples = 1024; // Blocks of the whole store, and at least one of each table.
+    // The number of blocks to sample in the whole store. Each table gets at least one sample.
+    private const int Samples = 1024;
 
     /// <summary>
     /// Reports sampled keys, each with the bytes that it represents. Overwritten rows count until a compaction drops
@@ -77,7 +78,8 @@ public static class RowSampler
             cursor.Release();
         }
 
-        // The block represents this many bytes of the table, which are attributed to its first key.
+        // The block represents this many bytes of the table, which are attributed to its first key. A key whose value
+        // is in a separate value file also gets that value's size, scaled by the same sampling factor.
         void WeighBlock(long bytes)
         {
             long stored = cursor.Block.StoredLength;

@@ -3,7 +3,10 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>A forward cursor that skips the damaged blocks of a level, and reports the last key of each.</summary>
+/// <summary>
+/// A forward cursor that skips the damaged blocks of a sorted run. It reports the last key of each such block, and
+/// continues at the next possible key, which is that key followed by a zero byte.
+/// </summary>
 internal sealed class SkippingCursor(
     ImmutableArray<TableFile> tables, BlockUse use, KeyRanges deleted, Action<byte[]> skipped)
     : LevelCursor(tables, use, deleted)

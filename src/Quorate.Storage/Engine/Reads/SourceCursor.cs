@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// A bidirectional iterator over one source: a memtable, a file, a level, or a merge of them. It returns each key once,
-/// including tombstones. While it is not valid, it has no current record, and only the Seek methods can move it.
+/// A bidirectional iterator over one source of an LSM tree: a memtable, a file, a level, or a merge of them. It returns
+/// each key once, including tombstones. While it is not valid, it has no current record, and only the Seek methods can
+/// move it.
 /// </summary>
 internal abstract class SourceCursor
 {
@@ -25,7 +26,7 @@ internal abstract class SourceCursor
     // The value's length and the bytes that are available without reading a value file.
     public virtual ValueHead Head => new(Value);
 
-    // The value as its value file stores it. Only for a separated value.
+    // The value as its value file stores it, possibly compressed. Only for a separated value.
     public virtual ReadOnlySpan<byte> StoredValue => Value;
 
     public virtual ulong ValueHash => RowHash.OfValue(Value);
@@ -50,7 +51,7 @@ internal abstract class SourceCursor
     // If an older source's key lies in such a range, moves that source past the range with one seek and returns true.
     public virtual bool TrySkipRange(SourceCursor older, bool isForward) => false;
 
-    // Releases the cursor's references. It can be used again, which for a TableCursor requires On.
+    // Releases the cursor's references. It can be used again. A TableCursor first needs a call of SetTable.
     public virtual void Release()
     {
     }

@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// The cursor that readers of a store use. It stays within bounds, skips deleted keys, and holds its state until it is
-/// disposed.
+/// The cursor that readers of a store use. It stays within bounds, skips deleted keys, and pins its memtables and
+/// tables until it is disposed. A dead run is a key range without a live row. The cursor seeks past the dead runs that
+/// <see cref="DeadRunIndex"/> knows, and reports new ones to it.
 /// </summary>
 internal sealed class StoreCursor : ICursor
 {

@@ -5,12 +5,13 @@ namespace Quorate.Storage.Engine;
 /// <summary>
 /// Iterates over a table file through its index. It stays within the manifest's bounds for the file, except with
 /// <see cref="BlockUse.Check"/>. Those bounds are narrower than the file's after a shard split. One cursor can be
-/// reused for several files.
+/// reused for several files. A separated value is stored in a value file, and the record holds a pointer to it,
+/// possibly followed by the value's first bytes (its head).
 /// </summary>
 internal sealed class TableCursor(BlockUse use) : SourceCursor
 {
     private readonly List<BlockCursor> _path = []; // The index from its top down, then the data block.
-    private BlockCursor _data = null!; // The cursor of the data block, _path[_depth]. On sets it.
+    private BlockCursor _data = null!; // The cursor of the data block, _path[_depth]. SetTable sets it.
     private TableFile? _table;
     private ReadAhead? _ahead;
     private CursorValues? _values;

@@ -23,7 +23,9 @@ internal enum BlockUse
 }
 
 /// <summary>
-/// An open table file, which any thread may read. Each block is verified whenever it is read from disk.
+/// An open table file (an SSTable), which any thread may read. Each block is verified whenever it is read from disk.
+/// Some values are separated: the table has only a pointer into a value file (a blob file). A job is a background task
+/// such as a compaction.
 /// </summary>
 internal sealed class TableFile : EngineFile
 {
@@ -79,7 +81,7 @@ internal sealed class TableFile : EngineFile
     // The size of the visible part, to the nearest block.
     public long Bytes { get; }
 
-    // The bytes in value files (blob files) that it points to. If IsCut, this is an estimate.
+    // The bytes in value files (blob files) that it points to. If HasNarrowedBounds, this is an estimate.
     public long ValueBytes { get; }
 
     // True if it points to "large" values: those that are separated because of EngineOptions.LargeValueBytes.
@@ -201,7 +203,8 @@ internal sealed class TableFile : EngineFile
         return TableFooter.Bytes + Footer.Properties.Length + (long)Footer.Filter.Length + Footer.Index.Length;
     }
 
-    // The resume position is a key. The first step also verifies the metadata blocks.
+    // One step of scrubbing: verifies data blocks from a key until the byte count reaches the limit. Returns the key at
+    // which to resume, or null at the end. The first step also verifies the metadata blocks.
     public override byte[]? Check(byte[] from, long limit, ref long bytes)
     {
         if (from.Length == 0) { bytes += CheckMetadata(); }
@@ -223,6 +226,7 @@ internal sealed class TableFile : EngineFile
         }
     }
 
+    // Frees the filter and the index root while the engine is idle. The next read reloads them.
     public override bool Rest()
     {
         _filter?.Release();
@@ -283,7 +287,7 @@ internal sealed class TableFile : EngineFile
         return properties ?? throw new CorruptFileException(Path, Footer.Properties.Offset, "the properties are malformed");
     }
 
-    // Reloads a block that Rest has dropped.
+    // Reloads a block that was dropped while the engine was idle.
     private Block ReadAgain(ref Block? block, BlockHandle handle, string what)
     {
         using (Exclusive.Enter(Gate)) { return block ??= Read(handle, what, pool: null); }

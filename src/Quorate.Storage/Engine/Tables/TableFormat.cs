@@ -11,8 +11,11 @@ namespace Quorate.Storage.Engine;
 /// </param>
 /// <param name="Length">The file size in bytes.</param>
 /// <param name="Records">The number of records, including tombstones.</param>
-/// <param name="Smallest">The inclusive lower bound of its visible keys and deleted ranges.</param>
-/// <param name="End">The exclusive upper bound of its visible keys and deleted ranges.</param>
+/// <param name="Smallest">The inclusive lower bound of its visible keys and range tombstones.</param>
+/// <param name="End">
+/// The exclusive upper bound. After a shard split, the bounds may be narrower than the file's contents, and the keys
+/// outside them are not visible.
+/// </param>
 internal sealed record TableInfo(ulong Number, long Length, ulong Records, byte[] Smallest, byte[] End)
 {
     public string Name => TableFormat.NameOf(Number);
@@ -138,13 +141,14 @@ internal readonly record struct TableFooter(BlockHandle Filter, BlockHandle Prop
 internal sealed record TableProperties(
     ulong Records, ulong Tombstones, ulong DataBlocks, ulong KeyBytes, ulong ValueBytes, byte[] Smallest, byte[] Largest, KeyRanges Ranges)
 {
-    // The latest logical write time (EngineKeys.WrittenAt) of its keys, or ulong.MaxValue if that is unknown.
+    // The latest logical write time, such as an MVCC revision, that the state machine has encoded in its keys, or
+    // ulong.MaxValue if that is unknown.
     public ulong Newest { get; init; } = ulong.MaxValue;
 
-    // The value files that it points into, sorted by number.
+    // The value files (blob files) that it points into, sorted by number.
     public ValueUse[] Values { get; init; } = [];
 
-    // Returns the inclusive lower and the exclusive upper bound of the keys and deleted ranges.
+    // Returns the inclusive lower and the exclusive upper bound of the keys and range tombstones.
     public (byte[] Smallest, byte[] End) Bounds()
     {
         byte[] end = [.. Largest, 0];
@@ -189,8 +193,8 @@ internal static class TableFormat
     public const ulong Magic = 0x315453534D4C5251; // "QRLMSST1"
     public const uint PlainVersion = 1;  // No block is compressed.
     public const uint MarkedVersion = 2; // Each block has a byte that says whether it is compressed.
-    public const uint RangesVersion = 3; // Adds deleted ranges.
-    public const uint TimesVersion = 4;  // Adds TableProperties.Newest.
+    public const uint RangesVersion = 3; // Adds range tombstones.
+    public const uint TimesVersion = 4;  // Adds TableProperties.MaxWriteTime.
     public const uint ValuesVersion = 5; // Adds pointers into value files.
     public const uint HeadsVersion = 6;  // Adds pointers that are followed by the value's first bytes.
     public const int MaxIndexDepth = 32; // A level has at most half as many blocks as the one below.

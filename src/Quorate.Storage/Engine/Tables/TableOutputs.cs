@@ -4,10 +4,12 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Writes a job's tables and value files, with the numbers that are reserved for it. The first value file of a table
-/// has the table's number. In a compaction, a streak is a sequence of consecutive records from the lower level,
-/// followed by consecutive records from the upper level, as at the tail of a queue. An output ends after a long streak,
-/// so that later compactions can skip it (<see cref="UntouchedFiles"/>).
+/// Writes the output of a flush or compaction: tables, and value files (blob files) for values that are stored apart
+/// from their keys. It uses the file numbers that were reserved for the job. The first value file of a table has the
+/// table's number. In a compaction, a streak is a stretch of keys in which the two input levels do not interleave:
+/// records from the lower (output) level, followed by records from the upper level, as when a queue is appended to. An
+/// output ends after a long streak, because new writes are unlikely to fall into it, so later compactions can skip it
+/// (<see cref="UntouchedFiles"/>).
 /// </summary>
 internal sealed class TableOutputs(EngineContext context, int level, ulong firstNumber, int reserved) : IDisposable
 {
@@ -30,7 +32,7 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     // After a streak of this many records, a file ends before the next record of the lower level.
     public long MaxStreak { get; init; } = long.MaxValue;
 
-    // The deleted ranges to write. Each output gets the part within its bounds.
+    // The range tombstones to write. Each output gets the part within its bounds.
     public KeyRanges Ranges { get; set; } = KeyRanges.None;
 
     // How many of the reserved numbers are in use. If the job fails, the files with those numbers are deleted.
@@ -86,6 +88,8 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
 
     private void AddValue(TableWriter table, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
+        // A large value goes to a value file, and the table keeps its first bytes. A bulk value, whose key the state
+        // machine has marked for separation, goes there without leaving any bytes in the table.
         if (context.HeadLength(key, value) is { } head && head < value.Length)
         {
             bool compresses = context.Options.CompressFromLevel < TableSet.LevelCount;
@@ -96,8 +100,8 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
         else { table.Add(key, value, isTombstone: false); }
     }
 
-    // Value files stay small, because collecting one needs free space for a copy of its live values, even on a nearly
-    // full disk.
+    // Value files stay small, because garbage collecting one needs free space for a copy of its live values, even on a
+    // nearly full disk.
     private ValueWriter OpenValues()
     {
         if (_valueWriter?.Bytes >= context.Options.FileBytes && HasSpareNumber)
@@ -176,7 +180,7 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
         _writer is null ? key.SequenceCompareTo(_from) >= 0 : key.SequenceCompareTo(_writer.LastKey) > 0,
         $"key {Convert.ToHexString(key)} is out of order in level {level}");
 
-    // Writes the records and deleted ranges before a key that are in no finished file yet. An empty key means all.
+    // Writes the records and range tombstones before a key that are in no finished file yet. An empty key means all.
     private void EndBefore(ReadOnlySpan<byte> key)
     {
         KeyRanges ranges = Ranges.Within(_from, key);

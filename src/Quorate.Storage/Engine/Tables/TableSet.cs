@@ -6,7 +6,8 @@ namespace Quorate.Storage.Engine;
 /// <summary>
 /// An immutable set of tables (LevelDB's Version), which keeps its files on disk while it is referenced. The files of
 /// level 0 may overlap, and are ordered newest first. Those of each lower level are sorted and disjoint. Of two records
-/// of a key, the one in the higher level (the lower number) is newer. "Deleted ranges" are range tombstones.
+/// of a key, the one in the higher level (the lower number) is newer. Large values may be stored in value files (blob
+/// files), to which the tables point.
 /// </summary>
 internal sealed class TableSet : Shared
 {
@@ -52,31 +53,32 @@ internal sealed class TableSet : Shared
     // levels. The files of a run are sorted and disjoint.
     public ImmutableArray<ImmutableArray<TableFile>> Runs { get; }
 
-    // By run: the latest write time of a key in that run or an older one.
+    // For each run, the latest logical write time (such as an MVCC revision) of a key in that run or an older one.
     public ImmutableArray<ulong> NewestFrom { get; }
 
-    // By run: its deleted ranges, which hide the records of older runs.
+    // For each run, its range tombstones, which hide the records of older runs.
     public ImmutableArray<KeyRanges> Ranges { get; }
 
-    // One range that covers all deleted ranges, so that most reads need no search.
+    // One range that covers all range tombstones, so that most reads need no search.
     public KeyRanges RangeHull { get; }
 
     public LiveValues Values { get; }
 
-    // The bytes in value files that newer deleted ranges hide. AnalyzeForCompaction sets it.
+    // The bytes in value files that newer range tombstones cover. AnalyzeForCompaction sets it.
     public long HiddenValueBytes { get; private set; }
 
     // True if those bytes justify a compaction: they exceed an eighth of the value files, and four times the size of
     // the tables that it might rewrite.
     public bool HidesValues => HiddenValueBytes > Math.Max(Values.Bytes / 8, 4 * Bytes);
 
-    // Adjacent bottom files that newer deleted ranges mostly hide. AnalyzeForCompaction sets it.
+    // Adjacent bottom files that newer range tombstones mostly cover. AnalyzeForCompaction sets it.
     public ImmutableArray<TableFile> MostlyHidden { get; private set; } = [];
 
-    // The files that a compaction of level 0 may skip. AnalyzeForCompaction sets it.
+    // The files that a compaction of level 0 need not rewrite, because no newer key falls into them.
+    // AnalyzeForCompaction sets it.
     public ImmutableArray<TableFile> Untouched { get; private set; } = [];
 
-    // The files that newer deleted ranges cover entirely.
+    // The files that newer range tombstones cover entirely.
     public ImmutableArray<TableFile> Hidden { get; }
 
     // The number of runs (Pebble's sublevels) in level 0. A point read consults at most one file of each.
@@ -93,10 +95,10 @@ internal sealed class TableSet : Shared
 
     public long Records { get; }
 
-    // True if no other set, and no job, has any of its tables.
+    // True if no other set, and no job, holds a reference to any of its tables.
     public bool IsSoleHolder => Levels.All(static level => level.All(static table => table.IsHeldBy(1)));
 
-    // Reopens the files that Rest has closed.
+    // Reopens the files that CloseFiles has closed.
     public void Wake()
     {
         foreach (EngineFile file in Levels.SelectMany(static level => level).Concat<EngineFile>(Values.Files)) { file.Wake(); }
@@ -117,7 +119,7 @@ internal sealed class TableSet : Shared
     // True if no level below has files.
     public bool IsLowest(int level) => Levels.Skip(level + 1).All(static below => below.IsEmpty);
 
-    // The sum of TableFile.LevelBytes.
+    // The sum of TableFile.CompactionBytes.
     public long BytesOf(int level) => _bytes[level];
 
     // The compensated size: if most records are tombstones, it adds an estimate of the space that they will free. By
@@ -237,12 +239,12 @@ internal sealed class TableSet : Shared
 /// <summary>Iterates over the files of a sorted run as one source.</summary>
 /// <param name="tables">The files.</param>
 /// <param name="use">The purpose of its block reads.</param>
-/// <param name="deleted">The run's deleted ranges, which hide the records of older sources.</param>
+/// <param name="deleted">The run's range tombstones, which hide the records of older sources.</param>
 internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRanges deleted) : SourceCursor
 {
     private readonly TableCursor _cursor = new(use);
     private int _at = -1;
-    private int _near; // The search hint for the deleted ranges.
+    private int _near; // The search hint for the range tombstones.
 
     public override bool IsValid => _at >= 0 && _cursor.IsValid;
 
@@ -318,7 +320,7 @@ internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRa
     /// <inheritdoc cref="TableCursor.TakeDamagedEnd"/>
     protected byte[]? TakeDamagedEnd() => _cursor.TakeDamagedEnd();
 
-    // A file may have no record on this side of the key, because of a deleted range at its edge or a split.
+    // A file may have no record on this side of the key, because of a range tombstone at its edge or a shard split.
     private void SkipEmptyForward()
     {
         while (_at >= 0 && !_cursor.IsValid && To(_at + 1)) { _cursor.SeekFirst(); }

@@ -4,12 +4,13 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Writes a table file from strictly ascending keys. The file is valid only after <see cref="Finish"/>.
+/// Writes a table file (an SSTable) from strictly ascending keys. A record holds either its value or a pointer into a
+/// value file (a blob file). The file is valid only after <see cref="Finish"/>.
 /// </summary>
 internal sealed class TableWriter : IDisposable
 {
     private const int WriteBytes = 256 * 1024; // Bytes handed to the file system at a time.
-    private const int LargeValueFactor = 8; // Large values count toward Size with an eighth of their bytes.
+    private const int LargeValueFactor = 8; // Large values count toward SizeForSplitting with an eighth of their bytes.
 
     private readonly IFile _file;
     private readonly ulong _number;
@@ -24,7 +25,8 @@ internal sealed class TableWriter : IDisposable
     private readonly List<ulong> _hashes = [];
     private readonly ByteWriter _pointer = new();
     private readonly CompressionBackoff _backoff = new();
-    private readonly List<ValueUse> _uses = []; // What this table points to, without the files' lengths.
+    // For each value file, the number and size of the values that this table points to. Finish adds the files' lengths.
+    private readonly List<ValueUse> _uses = [];
     private readonly Dictionary<ulong, int> _useOf = []; // By value file, its index in that list.
     private long _written;
     private byte[]? _smallest;
@@ -37,7 +39,8 @@ internal sealed class TableWriter : IDisposable
     private ulong _newest;
     private long _largeBytes;
 
-    // mayHaveMore must be true if the table may get deleted ranges or value pointers, which version 1 cannot hold.
+    // mayHaveRangesOrPointers must be true if the table may get range tombstones or value pointers, which version 1
+    // cannot hold.
     public TableWriter(IFileSystem files, string directory, ulong number, EngineOptions options, EngineKeys keys, int level, bool mayHaveMore = false)
     {
         _number = number;
