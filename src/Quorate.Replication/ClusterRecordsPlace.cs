@@ -3,7 +3,10 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Whether a group stores the member and keyspace records. See ClusterMove.md.</summary>
+/// <summary>
+/// Whether a Raft group stores the cluster's metadata: the records of its members and keyspaces. They start in the
+/// first shard, and move once to a dedicated Raft group, the cluster group. See ClusterMove.md.
+/// </summary>
 internal enum ClusterRecordsState : byte
 {
     /// <summary>This group stores the records, and accepts commands that change them.</summary>

@@ -47,7 +47,10 @@ public readonly record struct MemberDisk(long TotalBytes, long FreeBytes, bool R
     private long Reserve => Math.Min(256L * 1024 * 1024, TotalBytes / 10);
 }
 
-/// <summary>What a node knows about volumes. All calls are fast and thread-safe. See Volumes.md.</summary>
+/// <summary>
+/// What a node knows about volumes, the shards that store object data as files outside the log. All calls are fast and
+/// thread-safe. See Volumes.md.
+/// </summary>
 public interface INodeVolumes
 {
     /// <summary>The data directory. A server refuses writes to it while the disk is nearly full.</summary>
@@ -87,7 +90,8 @@ public interface INodeVolumes
     string ZoneOf(NodeId member);
 
     /// <summary>
-    /// The <see cref="ChunkGate"/> of an object index; null unless this node has a standby replica of that shard.
+    /// The <see cref="ChunkGate"/> of a shard that holds an object index. Null unless this node has a standby replica
+    /// of that shard, which is a non-voting replica in another region.
     /// </summary>
     ChunkGate? GateOf(ShardId index) => null;
 

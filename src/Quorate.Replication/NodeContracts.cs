@@ -52,18 +52,26 @@ public sealed record NodeConfig
     /// </summary>
     public int ClusterMachine { get; init; }
 
-    /// <summary>The number of loops, including the system loop. It may change at any start. Default: 1.</summary>
+    /// <summary>
+    /// The number of event loops. Loop 0, the system loop, serves the system shards: the cluster group (the Raft group
+    /// of the cluster's metadata) and <c>default</c>. It may change at any start. Default: 1.
+    /// </summary>
     public int Loops { get; init; } = 1;
 
-    /// <summary>The time for which a turn applies entries before it handles new input. Default: 1,000.</summary>
+    /// <summary>
+    /// How long one iteration of an event loop applies entries before it handles new input. Default: 1,000.
+    /// </summary>
     public long TurnMicroseconds { get; init; } = 1000;
 
     /// <summary>
-    /// The bytes of data shards that one fsync takes in addition to the system shards. Default: 2 MiB.
+    /// The target size of the data shards' WAL batches in one fsync. Those of system shards are always included.
+    /// Default: 2 MiB.
     /// </summary>
     public long SyncBytes { get; init; } = 2 * 1024 * 1024;
 
-    /// <summary>The uncommitted bytes of a keyspace with the default weight, on each loop. Default: 8 MiB.</summary>
+    /// <summary>
+    /// The limit on the uncommitted bytes of a keyspace with the default weight, on each loop. Default: 8 MiB.
+    /// </summary>
     public long KeyspaceWindowBytes { get; init; } = 8 * 1024 * 1024;
 
     /// <summary>
@@ -118,8 +126,8 @@ public sealed record NodeConfig
     public bool ElectsAtOnce { get; init; }
 
     /// <summary>
-    /// True if a member keeps handing leaderships over while its disk is nearly full. Default: true. It is false in the
-    /// simulator's recorded seeds.
+    /// True if a member keeps transferring its leaderships while its disk is nearly full. Default: true. It is false in
+    /// the simulator's recorded seeds.
     /// </summary>
     public bool HandsOverWhileFull { get; init; } = true;
 
@@ -196,7 +204,8 @@ public sealed record NodeConfig
     public PlacementConfig? Placement { get; init; }
 
     /// <summary>
-    /// The ticks of sleep after which a replica closes its files and releases its caches. Default: 1,000 (10 s).
+    /// The ticks for which a replica must have slept (been quiescent) before it closes its files and releases its
+    /// caches. Default: 1,000 (10 s).
     /// </summary>
     public long RestTicks { get; init; } = 1_000;
 
@@ -219,7 +228,8 @@ public sealed record NodeConfig
     };
 
     /// <summary>
-    /// Returns true if a nearly full disk still has room for the writes of <c>default</c>. Any thread. Default: false.
+    /// Returns true if a nearly full disk still has room for the writes of the keyspace <c>default</c>. Any thread.
+    /// Default: false.
     /// </summary>
     public Func<bool> HasSpaceForDefault { get; init; } = static () => false;
 
@@ -227,8 +237,8 @@ public sealed record NodeConfig
     public Func<IFileSystem, IFileSystem> VolumeFiles { get; init; } = static files => files;
 
     /// <summary>
-    /// True if a job renames damaged files, because the disk refuses that while a view has them open. Default: false,
-    /// they are renamed at once.
+    /// True if a background job renames damaged files, because the file system refuses the rename while a read view has
+    /// them open. Default: false, they are renamed at once.
     /// </summary>
     public bool DefersQuarantine { get; init; }
 
@@ -469,12 +479,12 @@ public abstract class NodeJob
 /// <param name="Detail">Key=value pairs for people and tools.</param>
 public sealed record NodeEvent(ShardId Shard, string Name, string Detail)
 {
-    /// <summary>The name of the event that a peer knows this node by another data directory, and ignores it.</summary>
+    /// <summary>
+    /// The event name for when a peer ignores this node, because it has recorded another data directory for it.
+    /// </summary>
     public const string Disowned = "disowned";
 
-    /// <summary>
-    /// The name of the event that a forced recovery has declared this node lost, so that it must stop.
-    /// </summary>
+    /// <summary>The event name for when a forced recovery has declared this node lost, so that it must stop.</summary>
     public const string GivenUp = "given-up";
 
     /// <summary>True if an operator should look at once: data differs, or was lost by a disk.</summary>

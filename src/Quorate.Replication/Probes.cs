@@ -2,7 +2,10 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Rare paths that simulated runs must reach.</summary>
+/// <summary>
+/// Coverage probes for rare code paths. The code calls a probe when it takes the path, and the simulator checks that
+/// its runs reach them. Each text describes its path.
+/// </summary>
 internal static class Probes
 {
     public static readonly CodeProbe WritersSlowed = new("replication: writers are slowed since merges are behind");

@@ -13,10 +13,10 @@ namespace Quorate.Replication;
 /// <param name="Keyspaces">All keyspaces except <c>default</c>.</param>
 /// <param name="Placements">
 /// The desired replicas. While it is null, every member has a replica of each shard, with the id that it has in the
-/// keeper's group.
+/// map shard's group.
 /// </param>
 /// <param name="Members">The members of the cluster.</param>
-/// <param name="AsOf">The index in the keeper's log as of which the map holds.</param>
+/// <param name="AsOf">The index in the map shard's log as of which the map holds.</param>
 public sealed record ShardMap(ShardId Keeper, KeyspaceList Keyspaces, PlacementTable? Placements, ImmutableArray<Placement> Members, LogIndex AsOf)
 {
     /// <summary>The map of a node that has applied nothing.</summary>
@@ -68,12 +68,14 @@ public sealed record ShardMap(ShardId Keeper, KeyspaceList Keyspaces, PlacementT
         ];
     }
 
-    /// <summary>True for a standby member.</summary>
+    /// <summary>
+    /// True for a standby member, which holds only non-voting replicas, for disaster recovery in another region.
+    /// </summary>
     public bool IsStandby(NodeId node) => Placements?.IsStandby(node) == true;
 
     /// <summary>
-    /// True if the node should have a replica of the shard. It appears among the holders only after the replica has
-    /// caught up and the leader has reported that.
+    /// True if the node should have a replica of the shard. <see cref="HoldersOf"/> may not list it until the replica
+    /// has caught up and the leader has reported that.
     /// </summary>
     public bool Wants(NodeId node, ShardId shard) => WantedOf(shard) is { IsDefault: false } wanted && wanted.Any(placement => placement.Node == node && placement.Part != ReplicaPart.None);
 

@@ -2,7 +2,9 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>The folder in which the replica of a volume keeps its files.</summary>
+/// <summary>
+/// The directory for the files (chunks) of a volume, a shard that stores object data outside its log.
+/// </summary>
 public static class ChunkDirectory
 {
     /// <summary>Its name within the replica's folder.</summary>

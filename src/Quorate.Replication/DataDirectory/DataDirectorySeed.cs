@@ -13,7 +13,10 @@ namespace Quorate.Replication;
 /// </param>
 public sealed record ShardSeed(ShardDescriptor Shard, long Clock, Action<IStoreWriter, Action> Fill)
 {
-    /// <summary>True if the shard's first entry begins a <see cref="HistoryEpoch"/>. Default: false.</summary>
+    /// <summary>
+    /// True if the shard's first entry begins a <see cref="HistoryEpoch"/>, which keeps new identifiers distinct from
+    /// those issued before a restore. Default: false.
+    /// </summary>
     public bool BeginsEpoch { get; init; }
 
     /// <summary>The Unix time after which that epoch must begin. It is the same for all members.</summary>
@@ -78,7 +81,10 @@ public static class DataDirectorySeed
         }
     }
 
-    /// <summary>Describes the keys of a state machine and of the host to the engine.</summary>
+    /// <summary>
+    /// Describes a shard's keys to the storage engine. Keys that start with 0 belong to the replication layer, and all
+    /// others to the state machine.
+    /// </summary>
     internal static EngineKeys KeysOf(IStateMachine machine) => new(
         key => key[0] == 0 ? key.Length : machine.FilterPrefixLength(key), machine.CreateCompactionFilter,
         WrittenAt: machine.SortsNewestFirst ? key => key[0] == 0 ? 0 : machine.WrittenAt(key) : null,

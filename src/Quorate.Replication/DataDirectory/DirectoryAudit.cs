@@ -10,8 +10,9 @@ namespace Quorate.Replication;
 public sealed record DirectoryDamage(string Message, bool IsInStore);
 
 /// <summary>
-/// Finds what would stop or degrade the start of a stopped node. It uses the readers that a start uses, continues
-/// after each finding, and changes nothing. It needs the memory that a start needs for the log.
+/// Checks the data directory of a stopped node for damage that would prevent or degrade its startup. It uses the same
+/// readers as startup, continues after each finding, and changes nothing. It reads the whole WAL into memory, as
+/// startup does.
 /// </summary>
 /// <param name="files">The data directory.</param>
 /// <param name="isOver">Called between short steps once the log is read. Returns true to end the audit.</param>
@@ -31,7 +32,9 @@ public sealed class DirectoryAudit(IFileSystem files, Func<bool> isOver)
     public static bool HasData(IFileSystem files) =>
         files.Exists(NodeIdentity.FileName) || files.Exists(NodeCore.WalDirectory) || files.Exists(ReplicaStore.Root);
 
-    /// <summary>Checks what a start reads, then the content of all tables. False if it ended early.</summary>
+    /// <summary>
+    /// Checks the files that startup reads, and then the content of all tables. Returns false if it was stopped early.
+    /// </summary>
     public bool Run()
     {
         Try(isInStore: false, () => _ = NodeIdentity.Read(files) ?? throw Missing(NodeIdentity.FileName));

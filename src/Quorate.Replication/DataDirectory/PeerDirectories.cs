@@ -37,12 +37,13 @@ internal sealed class PeerDirectories
         }
     }
 
-    /// <summary>The directory of each node that this one has met.</summary>
+    /// <summary>The id of the data directory of each node that has connected to this one.</summary>
     public ImmutableSortedDictionary<NodeId, ulong> Known { get; private set; } =
         ImmutableSortedDictionary<NodeId, ulong>.Empty;
 
     /// <summary>
-    /// True if the node has its known directory. The directory of a new node is first recorded durably.
+    /// Returns true if the directory id matches the one recorded for the node. For an unknown node, it records the id
+    /// durably and returns true.
     /// </summary>
     /// <exception cref="DiskException">The write failed, and the node is still unknown.</exception>
     public bool IsSame(NodeId node, ulong directory)

@@ -4,8 +4,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The file "damaged" in a shard's directory, which marks generations as corrupt. It exists from the quarantine until
-/// the rebuilt replica holds every entry that it may have acknowledged.
+/// The file "damaged" in a shard's directory, which marks generations (numbered directories of the storage engine) as
+/// corrupt. It exists from their quarantine until the rebuilt replica holds every entry that it may have acknowledged.
 /// </summary>
 /// <param name="Through">The last generation that must not be used.</param>
 /// <param name="Promised">

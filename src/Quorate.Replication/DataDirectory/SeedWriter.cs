@@ -5,8 +5,9 @@ namespace Quorate.Replication;
 /// <summary>Writes the records of a restored shard, and tracks the highest feature level that they need.</summary>
 internal sealed class SeedWriter(IStoreWriter store, ShardSeed seed) : IStoreWriter
 {
-    // Members are restored at different times, so a new HistoryEpoch takes its time from the first log entry. The level
-    // stops older releases, which would apply that entry without beginning the epoch.
+    // Members are restored at different times, so a new HistoryEpoch (a fresh range of identifiers) takes its time from
+    // the first log entry. The feature level keeps older releases out, because they would apply that entry without
+    // beginning the epoch.
     private int _level = seed.BeginsEpoch ? FeatureLevel.HistoryEpochs : FeatureLevel.First;
 
     /// <summary>Stores the level, once all records are written.</summary>

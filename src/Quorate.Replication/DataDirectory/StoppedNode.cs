@@ -15,8 +15,9 @@ public readonly record struct StoppedReplica(ulong Unconfirmed, bool HasLeft, bo
 }
 
 /// <summary>
-/// The state of a stopped node after every entry in its log. That includes the entries that the node did not know to be
-/// committed, because a follower learns of a commit only after the client has. Nothing is proposed or sent.
+/// Opens the data of a stopped node offline, and applies every entry in its log. That includes the entries that the
+/// node did not know to be committed, because a follower may learn of a commit later than the client. Nothing is
+/// proposed or sent.
 /// </summary>
 public sealed class StoppedNode : IDisposable
 {
@@ -77,13 +78,13 @@ public sealed class StoppedNode : IDisposable
         return stopped;
     }
 
-    /// <summary>What the node holds of a shard; null if it has no replica, or a damaged or unfilled one.</summary>
+    /// <summary>What the node holds of a shard; null if it has no replica, or a damaged or empty one.</summary>
     public StoppedReplica? Find(ShardId shard) => _replicas.TryGetValue(shard, out StoppedReplica held) ? held : null;
 
     /// <summary>Opens the state of a shard that <see cref="Find"/> has found.</summary>
     public IReadView OpenView(ShardId shard) => _node.FindAny(shard)!.Engine.OpenReadView();
 
-    /// <summary>Builds the entry that would follow the log of such a shard. No time passes in it.</summary>
+    /// <summary>Builds the entry that would follow the shard's log. It does not advance the shard's clock.</summary>
     public LogEntry NextEntry(ShardId shard, ReadOnlyMemory<byte> command)
     {
         Replica replica = _node.FindAny(shard)!;

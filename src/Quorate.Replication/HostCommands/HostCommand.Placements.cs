@@ -4,8 +4,10 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The commands that change the placement map in the cluster group. Below <see cref="FeatureLevel.Placements"/> they
-/// have no effect.
+/// Encodes and decodes the commands that change the placement map, which says which nodes should hold each shard. Each
+/// factory method encodes the <see cref="PlacementChange"/> that describes its effect. An "expected version" is the
+/// version of the shard's desired replicas that the proposer saw. Below <see cref="FeatureLevel.Placements"/> the
+/// commands have no effect.
 /// </summary>
 internal static partial class HostCommand
 {
@@ -62,7 +64,7 @@ internal static partial class HostCommand
             or SwitchKind or GrowthKind or StandbyMoveKind, ..];
 
     /// <summary>
-    /// Body: shard varuint | expected WantedAt varuint | applied index varuint | members, as placements.
+    /// Body: shard varuint | expected version varuint | applied index varuint | members, as placements.
     /// </summary>
     public static ReadOnlyMemory<byte> ReportMembers(PlacementChange.Report report)
     {
@@ -88,7 +90,7 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>Body: shard varuint | expected WantedAt varuint | to u64 | from u64.</summary>
+    /// <summary>Body: shard varuint | expected version varuint | to u64 | from u64.</summary>
     public static ReadOnlyMemory<byte> Move(PlacementChange.Move change, bool isStandby = false)
     {
         ByteWriter command = Begin(isStandby ? StandbyMoveKind : MoveKind);
@@ -99,7 +101,7 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>Body: shard varuint | expected WantedAt varuint | replicas, as placements.</summary>
+    /// <summary>Body: shard varuint | expected version varuint | replicas, as placements.</summary>
     public static ReadOnlyMemory<byte> Reinstate(PlacementChange.Reinstate change)
     {
         ByteWriter command = Begin(ReinstateKind);

@@ -4,7 +4,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The commands of a split: the steps in the parent's log, and the reports to the cluster group. Below
+/// The commands of a split, in which a parent shard gives some of its hash slots to a new child shard. The steps go
+/// into the parent's log. Requests and reports go to the cluster group, which stores the cluster's metadata. Below
 /// <see cref="FeatureLevel.Splits"/> they have no effect.
 /// </summary>
 internal static partial class HostCommand
@@ -28,8 +29,8 @@ internal static partial class HostCommand
     public static bool IsConvertRows(ReadOnlySpan<byte> command) => command is [0, ConvertRowsKind];
 
     /// <summary>
-    /// To the cluster group: a step of adding shards. Body: first shard varuint | step u8 | percent varuint | number of
-    /// given-up members varuint.
+    /// To the cluster group: a step of adding shards to a keyspace. Body: first shard varuint | step u8 | percent
+    /// varuint | number of members declared lost varuint.
     /// </summary>
     public static ReadOnlyMemory<byte> Growth(PlacementChange.Growth growth)
     {
@@ -78,7 +79,9 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>True if it needs an entry of its own, because it reopens the machine or moves its rows.</summary>
+    /// <summary>
+    /// True if the command needs its own entry, because it reopens the state machine or moves its rows.
+    /// </summary>
     public static bool IsSplit(ReadOnlySpan<byte> command) => command is [0, SplitKind or ConvertRowsKind, ..];
 
     /// <summary>Decodes a step of a split; null for any other command, or if a peer has sent a malformed one.</summary>

@@ -22,7 +22,10 @@ internal static partial class HostCommand
     private const byte EpochKind = 31;
     private const byte CleanUpKind = 40;
 
-    /// <summary>Makes the first shard's member and keyspace records read-only. No body.</summary>
+    /// <summary>
+    /// Makes the first shard's member and keyspace records read-only. This begins their move to the cluster group, the
+    /// Raft group for the cluster's metadata. No body.
+    /// </summary>
     public static readonly ReadOnlyMemory<byte> Freeze = Begin(FreezeKind).WrittenMemory;
 
     /// <summary>Tells the first shard that the cluster group now stores those records. No body.</summary>

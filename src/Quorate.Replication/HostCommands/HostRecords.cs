@@ -33,8 +33,8 @@ internal static class HostRecords
     public static ReadOnlySpan<byte> SplitKey => [0, (byte)'H'];
 
     /// <summary>
-    /// Upper bound of the keys with that prefix. They hold the initial records of a split's new shard that belong to no
-    /// slot.
+    /// Upper bound of the keys that start with <see cref="SplitKey"/>. They hold those initial records of a split's new
+    /// shard that belong to no hash slot.
     /// </summary>
     public static ReadOnlySpan<byte> SplitUpper => [0, (byte)'H' + 1];
 
@@ -65,12 +65,12 @@ internal static class HostRecords
     public static LogIndex AppliedIndexOf(ReadOnlySpan<byte> key) => new(BinaryPrimitives.ReadUInt64BigEndian(key[2..]));
 
     /// <summary>
-    /// Encodes the membership record: version u8 | places | membership. A place: replica u64, node u64.
+    /// Encodes the membership record: version u8 | n varuint, n x (replica u64, node u64) | Raft membership.
     /// </summary>
     public static void WriteMembership(ByteWriter writer, Membership membership, IReadOnlyDictionary<ReplicaId, NodeId> places)
     {
-        // The table also has former members and unknown senders, so that they get replies. Those are local, and not
-        // stored.
+        // The table also maps former members and unknown senders to their nodes, so that they get replies. Those
+        // mappings differ between replicas, and are not stored.
         List<KeyValuePair<ReplicaId, NodeId>> members = [.. places.Where(place => membership.Contains(place.Key))];
         writer.U8(1);
         writer.VarUInt((ulong)members.Count);

@@ -10,7 +10,7 @@ internal sealed class ApplyQueue
 {
     private readonly Dictionary<ShardId, Account> _accounts = [];
     private readonly PriorityQueue<Account, (long Used, long Order)> _waiting = new();
-    private Account? _serving; // Invariant: it is set only between Take and Charge.
+    private Account? _serving; // Invariant: it is set only between Dequeue and Charge.
     private long _virtualTime;
     private long _order;
 
@@ -66,6 +66,7 @@ internal sealed class ApplyQueue
     {
         public Queue<Replica> Replicas { get; } = [];
 
+        // The microseconds that the keyspace has used, scaled by the inverse of its weight.
         public long Used { get; set; }
 
         public int Weight { get; set; }

@@ -3,8 +3,9 @@ using System.Collections.Immutable;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Runs control turns: the system loop pauses all data loops, and then runs work that needs their replicas. It keeps
-/// serving while it waits for them to pause. With only one loop, the work runs at once.
+/// Runs stop-the-world work on a node's event loops. In such a control turn, the system loop (loop 0) pauses all other
+/// loops (the data loops), and then runs work that needs their replicas. It keeps serving while it waits for them to
+/// pause. With only one loop, the work runs at once.
 /// </summary>
 internal sealed class ControlTurns(NodeCore node)
 {
@@ -12,6 +13,7 @@ internal sealed class ControlTurns(NodeCore node)
 
     private readonly ImmutableArray<ShardLoop> _dataLoops = node.Loops[1..];
     private readonly List<Action> _work = [];
+    // The loops that did not pause before the last deadline.
     private readonly List<ShardLoop> _late = [];
     private bool _isAtRest = true; // No data loop runs while the node opens.
     private long? _deadline;
@@ -27,7 +29,7 @@ internal sealed class ControlTurns(NodeCore node)
     /// <summary>True while work waits for a control turn.</summary>
     public bool HasWork => _work.Count > 0;
 
-    /// <summary>True while a data loop has yet to pause. It gives the system loop a turn when it does.</summary>
+    /// <summary>True while a data loop has yet to pause. That loop wakes the system loop when it does.</summary>
     public bool AwaitsLoop => _deadline is not null || _late.Count > 0;
 
     /// <summary>The number of control turns so far. Any thread may read it.</summary>
@@ -54,7 +56,8 @@ internal sealed class ControlTurns(NodeCore node)
         else if (node.Now >= _deadline) { GiveUp(); }
     }
 
-    // Resumes the loops that have paused while another one is still late, because that one may be stalled.
+    // Returns true once every late loop has been able to pause. Until then, a late loop that pauses is resumed at once,
+    // because the remaining ones may be stalled.
     private bool AreLateLoopsReady()
     {
         if (_late.Count == 0) { return true; }

@@ -14,15 +14,15 @@ public interface INodeHost
     /// </summary>
     long Microseconds => 0;
 
-    /// <summary>
-    /// The monotonic clock of the ticks. Unlike their count, it advances while the machine is suspended.
-    /// </summary>
+    /// <summary>The monotonic clock. Unlike the tick count, it advances while the machine is suspended.</summary>
     long Milliseconds => 0;
 
     /// <summary>The time that a test has skipped since the node started.</summary>
     long SkippedMilliseconds => 0;
 
-    /// <summary>True while a test moves the date by a time that the shards' clocks have already counted.</summary>
+    /// <summary>
+    /// True while a test advances the wall clock by an interval that the shards' clocks have already counted.
+    /// </summary>
     bool IsSkipping => false;
 
     /// <summary>Sends a frame to a peer. Frames may be lost, but stay in order within one connection.</summary>

@@ -3,13 +3,15 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Gives each keyspace one window of uncommitted bytes, which its busy leaders on this loop share. The log and the
-/// links serve entries in order, so a keyspace with many shards or clients would otherwise delay all others there.
+/// Flow control: limits the uncommitted bytes of each keyspace to one window, which its busy leaders on this event loop
+/// share. The WAL and the peer connections serve entries in order, so a keyspace with many shards or clients would
+/// otherwise delay all other keyspaces.
 /// </summary>
 internal sealed class KeyspaceWindows(ShardLoop loop)
 {
     private const int BusyFraction = 256; // A leader with at most this fraction of the window is not busy.
 
+    // The busy leaders of each keyspace, in the current and in the previous heartbeat interval.
     private Dictionary<ShardId, HashSet<ShardId>> _busy = [];
     private Dictionary<ShardId, HashSet<ShardId>> _wereBusy = [];
 

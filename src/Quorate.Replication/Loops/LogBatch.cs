@@ -19,7 +19,9 @@ public sealed class LogBatch
     /// <summary>The index of the loop to which the batch returns.</summary>
     public int Loop { get; }
 
-    /// <summary>True if it holds records of the system shards.</summary>
+    /// <summary>
+    /// True if it holds records of the system shards (cluster metadata and <c>default</c>), which have priority.
+    /// </summary>
     public bool IsSystem { get; }
 
     internal bool HasFollowUps => _promises.Count + _actions.Count > 0;

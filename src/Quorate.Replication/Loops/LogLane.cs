@@ -36,7 +36,7 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
     /// <summary>True if <see cref="Submit"/> has something to do.</summary>
     public bool HasWork => !Open.Records.IsEmpty || Open.HasFollowUps;
 
-    /// <summary>Submits a large batch early, so that an fsync can take a part of the backlog.</summary>
+    /// <summary>Submits the open batch if it is large, so that one fsync need not write the whole backlog.</summary>
     public void SubmitIfFull()
     {
         if (Open.Records.Bytes >= FullBytes) { Submit(); }
@@ -62,7 +62,7 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
         if (_spare.TryPop(out _open)) { _spareBytes -= _open.Records.Capacity; }
     }
 
-    /// <summary>Runs the follow-ups of a batch that is now durable, and recycles the batch.</summary>
+    /// <summary>Runs the callbacks of a batch that is now durable, and recycles the batch.</summary>
     public void Persisted(LogBatch batch)
     {
         Invariant.Holds(_inFlight.Dequeue() == batch, $"a batch of {batch.Records.Bytes} bytes came back out of order");

@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The batches that wait for an fsync. Each fsync takes all batches of the system shards and a limited amount of the
-/// others, so a small write never waits for a backlog of bulk data. The host lets one thread call it at a time.
+/// The WAL batches that wait for an fsync. Each fsync includes all batches of the system shards (cluster metadata and
+/// <c>default</c>) and a limited amount of the others, so their writes do not wait behind a backlog of bulk data. It is
+/// not thread-safe.
 /// </summary>
 /// <param name="config">Gives the number of loops and <see cref="NodeConfig.SyncBytes"/>.</param>
 public sealed class LogQueue(NodeConfig config)
@@ -27,7 +28,7 @@ public sealed class LogQueue(NodeConfig config)
         (Count, Bytes) = (Count + 1, Bytes + batch.Records.Bytes);
     }
 
-    /// <summary>Moves the batches for the next fsync into a list. The loops take turns.</summary>
+    /// <summary>Moves the batches for the next fsync into a list. The loops are served round-robin.</summary>
     public void Take(List<LogBatch> taken)
     {
         while (_system.Count > 0) { Move(_system, taken); }

@@ -16,7 +16,8 @@ internal sealed class LoopAssignment(ImmutableArray<ShardLoop> loops)
         loops.Length == 1 || ShardLoop.IsSystemShard(shard) ? loops[0] : _loops.GetValueOrDefault(shard);
 
     /// <summary>
-    /// Chooses the data loop with the fewest shards of the keyspace, and then with the fewest in all.
+    /// Returns the shard's loop. A new shard gets the data loop (any but loop 0) with the fewest shards of its
+    /// keyspace; ties go to the loop with the fewest shards in total.
     /// </summary>
     public ShardLoop Assign(ShardId shard, KeyspaceList keyspaces)
     {

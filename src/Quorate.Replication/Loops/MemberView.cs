@@ -4,8 +4,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// What replicas must know about their member. The system loop publishes a new immutable view for each change, and a
-/// data loop keeps one view for a whole iteration.
+/// An immutable snapshot of the node-wide state that replicas need. The system loop (event loop 0) publishes a new view
+/// for each change, and each other loop keeps one view for a whole iteration.
 /// </summary>
 /// <param name="GivenUp">The members that a forced recovery declared permanently lost.</param>
 /// <param name="Directories">The data directory by which this member knows each peer.</param>
@@ -29,7 +29,10 @@ internal sealed record MemberView(GivenUpFile GivenUp, ImmutableSortedDictionary
     /// <summary>The state in the member's <see cref="StandbyFile"/>.</summary>
     public StandbyState Standby { get; init; }
 
-    /// <summary>True once a takeover has asked this standby member to drop its unapplied entries.</summary>
+    /// <summary>
+    /// True once this member of a standby region must drop its unapplied entries, because the region is taking over
+    /// from the primary one.
+    /// </summary>
     public bool IsSealing { get; init; }
 
     /// <inheritdoc cref="NodeCore.DiskNearlyFull"/>

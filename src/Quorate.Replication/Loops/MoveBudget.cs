@@ -1,6 +1,8 @@
 namespace Quorate.Replication;
 
-/// <summary>Limits the rate at which all loops together send replicas to new members.</summary>
+/// <summary>
+/// A token bucket that limits the rate at which all event loops together send the snapshots of moving replicas.
+/// </summary>
 /// <remarks>Each counter has one writer, so no lock is needed. Each loop may exceed the limit by one chunk.</remarks>
 internal sealed class MoveBudget(int loops)
 {

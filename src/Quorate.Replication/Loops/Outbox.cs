@@ -2,7 +2,10 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>The frames of one priority that a loop builds for its peers.</summary>
+/// <summary>
+/// Batches an event loop's outgoing messages of one priority into one frame per peer. A frame starts with the id of
+/// this node's data directory, which is followed by the messages (items).
+/// </summary>
 internal sealed class Outbox(ShardLoop loop, ulong directory, bool isUrgent)
 {
     // An urgent frame cannot overtake a frame that is being sent, so frames are kept small. One large item may exceed

@@ -4,12 +4,12 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Which peers a loop considers alive. The system loop learns it from frames, and a data loop copies that from the
-/// <see cref="MemberView"/>. Ticks are those of the loop.
+/// An event loop's failure detector. The system loop (loop 0) tracks the liveness of peers from their frames. The other
+/// loops (data loops) copy the result from the <see cref="MemberView"/>. Times are in the loop's own ticks.
 /// </summary>
 internal sealed class PeerHearing(ShardLoop loop)
 {
-    // For each peer: the tick since which it has been heard without a gap, and the tick of its last frame.
+    // For each peer: the tick since which it has been continuously live, and the tick of its last frame.
     private readonly SortedDictionary<NodeId, (long Since, long Last)> _peers = [];
     private long _periods;
 

@@ -30,7 +30,10 @@ internal sealed class QuotaGate(ShardLoop loop)
             ? urgency == CommandUrgency.Ordinary && replica.Machine.Transactions.NeedsQuota(request.Command.Span)
             : replica.Machine.NeedsQuota(request.Command.Span));
 
-    /// <summary>Reports the growth of a replica at once if other members would otherwise admit too much.</summary>
+    /// <summary>
+    /// Called after a replica has applied entries. If a leader has grown by a large part of the quota, its size is
+    /// reported at once, because other members would otherwise admit too many writes.
+    /// </summary>
     public void Applied(Replica replica)
     {
         if (loop.Keyspaces.Find(replica.Shard) is not { QuotaBytes: > 0 } keyspace) { return; }
@@ -44,10 +47,10 @@ internal sealed class QuotaGate(ShardLoop loop)
         loop.ReportLoadNow();
     }
 
-    /// <summary>Forgets the totals, because sizes may have changed.</summary>
+    /// <summary>Drops the cached totals, because sizes may have changed.</summary>
     public void Forget() => _totals.Clear();
 
-    /// <summary>True if this gate enforces the quota of the replica's kind.</summary>
+    /// <summary>True if this gate enforces the quota for the replica's state machine.</summary>
     public bool IsEnforced(Replica replica) => !replica.Machine.HasQuotaAlarm && loop.Level >= FeatureLevel.HostQuotas;
 
     /// <summary>The size of a keyspace.</summary>

@@ -11,12 +11,14 @@ internal sealed class Scrubber(ShardLoop loop)
 {
     private const long SliceBytes = 256 * 1024; // One job reads for a millisecond or two.
 
+    // The shards of the current pass over all replicas.
     private ShardId[] _pass = [];
-    private int _next; // In the pass.
+    private int _next; // The shard of _pass that is being scrubbed.
     private bool _hasBegunNext;
     private bool _isRunning;
     private ShardId? _urgent;
     private long _nextPassTick;
+    // The token bucket of the rate limit.
     private long _allowance; // In thousandths of a byte; negative if a job read more than it was asked to.
 
     /// <summary>Reads all tables of a shard before all others, and without a limit on the rate.</summary>

@@ -2,7 +2,9 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Gives replicas their time to apply entries, and handles the damage that they find. See Damage.md.</summary>
+/// <summary>
+/// Schedules the applying of committed entries, and handles the corruption that replicas find. See Damage.md.
+/// </summary>
 public sealed partial class ShardLoop
 {
     /// <summary>Handles corruption that a reader has found. A member without peers keeps serving what it can.</summary>
@@ -13,7 +15,9 @@ public sealed partial class ShardLoop
         else { replica.NoteLastingDamage(); }
     }
 
-    /// <summary>Marks a replica as damaged. It is replaced as soon as the others hold all that it holds.</summary>
+    /// <summary>
+    /// Marks a replica as damaged. It is replaced as soon as the other replicas have all of its entries.
+    /// </summary>
     /// <param name="replica">The replica.</param>
     /// <param name="damage">The corruption that was found.</param>
     /// <param name="canContinue">False if the replica's state is wrong, or it cannot apply further entries.</param>
@@ -56,7 +60,7 @@ public sealed partial class ShardLoop
         }
     }
 
-    // Each system shard has a budget of its own, and all other shards share one.
+    // Each system shard (the cluster group and "default") has its own time budget. All other shards share one.
     private void Apply(List<Replica> dirty)
     {
         IsBusy = false;

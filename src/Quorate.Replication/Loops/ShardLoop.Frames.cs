@@ -3,7 +3,10 @@ using Quorate.Raft;
 
 namespace Quorate.Replication;
 
-/// <summary>Passes the items of peers' frames to this loop's replicas, and builds its own frames.</summary>
+/// <summary>
+/// Dispatches incoming frames to this loop's replicas, and builds outgoing ones. A frame is a batch of messages (items)
+/// between two nodes. The system loop (loop 0) also handles the items that belong to no replica.
+/// </summary>
 public sealed partial class ShardLoop
 {
     private readonly Outbox _urgent;

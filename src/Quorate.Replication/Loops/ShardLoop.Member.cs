@@ -4,8 +4,8 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The only interface between a loop's replicas and their member. Replicas read an immutable view and a few thread-safe
-/// values, and post actions to the system loop.
+/// The interface between an event loop's replicas and their member (the node). Replicas read an immutable view of the
+/// node's state and a few thread-safe values. To change that state, they post actions to the system loop (loop 0).
 /// </summary>
 public sealed partial class ShardLoop
 {
@@ -31,7 +31,7 @@ public sealed partial class ShardLoop
 
     internal NodeVolumes Volumes => _member.VolumeHost;
 
-    /// <summary>The agreed time as of the last tick; 0 before the first.</summary>
+    /// <summary>The wall-clock time on which the voters agree, as of the last tick; 0 before the first.</summary>
     internal long UnixMilliseconds => Now > 0 && View.Clock.Base is { } known ? Milliseconds + known : 0;
 
     /// <summary>
@@ -51,7 +51,7 @@ public sealed partial class ShardLoop
     internal long LogBytes => _member.Replicas.Sum(static replica => replica.LogBytes);
 
     /// <summary>
-    /// The bytes of replicas that this loop has sent to members that had none. Any thread may read it.
+    /// The snapshot bytes that this loop has sent to members that had no replica. Any thread may read it.
     /// </summary>
     internal long MovedBytes { get; set; }
 
@@ -71,8 +71,8 @@ public sealed partial class ShardLoop
             foreach (Replica replica in Replicas) { replica.AllowCampaigns(); }
         }
 
-        // A full disk triggers the transfers only once here. If the other disks are full too, leadership must not
-        // circle.
+        // A full disk triggers the transfers only once here, so that leadership does not rotate endlessly if the other
+        // disks are full too.
         if ((view.IsStopping && !old.IsStopping) || (view.DiskNearlyFull && !old.DiskNearlyFull)) { HandAllOver(); }
     }
 
@@ -90,7 +90,9 @@ public sealed partial class ShardLoop
         else { _member.SystemLoop.Host.Post(note); }
     }
 
-    /// <summary>An entry or a proposer has shown that all members support this feature level.</summary>
+    /// <summary>
+    /// Raises the feature level, because an entry or a proposer has shown that all members support it.
+    /// </summary>
     internal void RaiseLevel(int level)
     {
         if (level <= Level) { return; }
@@ -117,10 +119,13 @@ public sealed partial class ShardLoop
     /// <summary>Asks for <see cref="NodeCore.Reclaim"/> of a shard that may be on another loop.</summary>
     internal void Reclaim(ShardId shard) => Note(() => _member.Reclaim(shard, ValueErasure.Large));
 
-    /// <summary>The replica's <see cref="StandbyGate"/> waits until another shard has applied more.</summary>
+    /// <summary>
+    /// Registers a standby replica (a non-voting one in another region) whose <see cref="StandbyGate"/> holds back an
+    /// entry until another shard has applied more entries.
+    /// </summary>
     internal void AwaitOthers(ShardId shard) => Note(() => _member.Standby.Await(shard));
 
-    /// <summary>Sends the questions of a gate that waits for shards on other standby members.</summary>
+    /// <summary>Queries other standby members for the progress of the shards that such a gate waits for.</summary>
     internal void AskRegion(ShardId shard, FactQuestion[] questions) =>
         Note(() => Array.ForEach(questions, question => _member.Standby.Questions.Ask(shard, question)));
 

@@ -3,9 +3,11 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// An event loop that serves some of a node's replicas. It is deterministic. Requests, frames, ticks and results go in.
-/// Frames, log batches, jobs and completions come out, through its <see cref="INodeHost"/>. One thread calls it at a
-/// time, in turns: <see cref="BeginTurn"/>, any other calls, and <see cref="Flush"/>. See Loops.md.
+/// A deterministic event loop that serves some of a node's replicas. Its inputs are requests, peer frames, ticks and
+/// I/O results. Its outputs are frames, WAL batches, jobs and completions, through its <see cref="INodeHost"/>. One
+/// thread calls it at a time. One iteration is a turn: <see cref="BeginTurn"/>, any other calls, and
+/// <see cref="Flush"/>. A tombstone is a replica that was removed from its Raft group but is not discarded yet. See
+/// Loops.md.
 /// </summary>
 public sealed partial class ShardLoop
 {
@@ -49,7 +51,8 @@ public sealed partial class ShardLoop
     public int ReplicaCount { get; private set; }
 
     /// <summary>
-    /// True while all replicas sleep. The host may then delay <see cref="TicksBeforeHeartbeat"/> ticks.
+    /// True while all replicas sleep (are quiescent) and no work is pending. The host may then delay
+    /// <see cref="TicksBeforeHeartbeat"/> ticks.
     /// </summary>
     public bool IsDormant =>
         Sleep.IsIdle && IsLogIdle && !View.IsStopping && !(IsSystem && _member.ControlTurns.HasWork);
@@ -57,7 +60,9 @@ public sealed partial class ShardLoop
     /// <summary>The number of ticks before the one that sends the next heartbeat.</summary>
     public int TicksBeforeHeartbeat => (int)(Config.Raft.HeartbeatTicks - 1 - (Now % Config.Raft.HeartbeatTicks));
 
-    /// <summary>True if the node is stopping, and the loop has nothing left to hand over or to persist.</summary>
+    /// <summary>
+    /// True if the node is stopping, and the loop has no leadership to transfer and no batch in flight.
+    /// </summary>
     public bool IsReadyToStop => View.IsStopping && IsLogIdle && !Replicas.Any(static one => one.HoldsLeadership);
 
     /// <summary>
@@ -138,7 +143,7 @@ public sealed partial class ShardLoop
     }
 
     /// <summary>Advances the loop and its replicas by one tick.</summary>
-    /// <param name="unixMilliseconds">This member's wall clock, which is one vote of the agreed clock.</param>
+    /// <param name="unixMilliseconds">This member's wall clock, one input of the clock that voters agree on.</param>
     /// <param name="milliseconds">
     /// A monotonic clock that counts all time, including pauses whose ticks were skipped. It gives the age of reads.
     /// </param>

@@ -4,8 +4,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Ticks a loop's replicas that are awake. For the sleeping ones, it lists the peers that need keepalives in place of
-/// heartbeats, and periodically checks whether a replica must wake. See Sleep.md.
+/// Ticks an event loop's replicas that are awake. A sleeping (quiescent) replica gets no ticks and sends no heartbeats.
+/// For those, this class lists the peers that need node-level keepalives instead, flushes memtables one at a time, and
+/// periodically checks whether a replica must wake. See Sleep.md.
 /// </summary>
 internal sealed class SleepWatch(ShardLoop loop)
 {
@@ -16,7 +17,7 @@ internal sealed class SleepWatch(ShardLoop loop)
     private long _nextFlushTick;
     private Replica[] _toCheck = [];
     private int _nextCheck;
-    private ulong _hearing; // A hash of the peers that were heard at the last tick.
+    private ulong _hearing; // A hash of the peers that were live at the last tick.
     private bool _isCheckDue;
 
     /// <summary>The replicas that are ticked.</summary>
@@ -87,7 +88,7 @@ internal sealed class SleepWatch(ShardLoop loop)
         foreach (Replica replica in _awake)
         {
             // Leaderless replicas send keepalives too, because a learner cannot campaign.
-            // If its shard sleeps, the leader wakes when it hears this member again.
+            // If its shard sleeps, the leader wakes when it gets a frame from this member again.
             if (!replica.Peers.HasNoLeader) { continue; }
             AddKeepalivePeers(replica);
             if (replica.KnowsNoMembers) { _keepalivePeers.UnionWith(loop.Hearing.Known); }
@@ -105,7 +106,7 @@ internal sealed class SleepWatch(ShardLoop loop)
         _nextFlushTick = loop.Now + loop.Config.Raft.ElectionTicks; // One slow flush must not hold up all others.
     }
 
-    // A check is due whenever the set of heard peers changes, and once in an election timeout. It is spread over a
+    // A check is due whenever the set of live peers changes, and once in an election timeout. It is spread over a
     // heartbeat interval, so that the shards of a dead leader do not all wake at once.
     private void CheckSleepers()
     {

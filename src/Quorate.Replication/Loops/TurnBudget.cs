@@ -1,8 +1,9 @@
 namespace Quorate.Replication;
 
 /// <summary>
-/// Limits how long a turn applies entries. The size of a command says little about its cost, since a short script can
-/// do hundreds of writes and a cold read waits for the disk. The budget therefore asks the host's clock.
+/// Limits how long one iteration (turn) of an event loop applies entries. The size of a command says little about its
+/// cost, since a short script can do hundreds of writes and a cold read waits for the disk. The budget therefore asks
+/// the host's clock.
 /// </summary>
 internal sealed class TurnBudget(INodeHost host, long microseconds)
 {
@@ -27,7 +28,10 @@ internal sealed class TurnBudget(INodeHost host, long microseconds)
     /// <summary>Returns the time.</summary>
     public long ReadClock() => _lastReading = host.Microseconds;
 
-    /// <summary>Returns true if the budget is used up. After quick steps it reads the clock less often.</summary>
+    /// <summary>
+    /// Returns true if the budget is used up. The number of steps between clock reads doubles, up to
+    /// <see cref="MaxStride"/>.
+    /// </summary>
     public bool IsSpentAfterStep()
     {
         if (--_untilReading > 0) { return IsSpent; }

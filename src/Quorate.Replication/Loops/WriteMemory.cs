@@ -16,6 +16,8 @@ internal sealed class WriteMemory(NodeConfig config)
     private long _ticks;
     private long _share = long.MaxValue; // Half of the budget, divided among the large memtable users.
     private int _pressure;
+    // This loop's usage, which other loops read: the tracked replicas, their memtable bytes, and how many of them have
+    // a large memtable (Writers) or a large in-memory log (Logs).
     private (int Holders, long Unflushed, int Writers, int Logs) _use; // Other loops read it.
 
     /// <summary>The bytes of flushed entries that each replica may keep for slow followers.</summary>
@@ -33,11 +35,11 @@ internal sealed class WriteMemory(NodeConfig config)
     /// </summary>
     public int PressureOn(Replica replica) => Math.Max(MemoryPressureOn(replica), replica.Engine.Pressure);
 
-    /// <summary>The same as <see cref="PressureOn"/>, without the runs of level 0.</summary>
+    /// <summary>The same as <see cref="PressureOn"/>, but ignores the number of sorted runs in L0.</summary>
     public int BacklogPressureOn(Replica replica) =>
         Math.Max(MemoryPressureOn(replica), replica.Engine.BacklogPressure);
 
-    /// <summary>Notes that a replica has applied entries.</summary>
+    /// <summary>Starts to track a replica's memory, because it has applied entries.</summary>
     public void Note(Replica replica)
     {
         if (replica.HoldsWriteMemory || config.WriteMemoryBytes == 0) { return; }

@@ -4,9 +4,9 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Moves the member and keyspace records from the first shard to the cluster group, once all members support that. It
-/// stores no progress: each leader derives the next step from the state of the two groups. ClusterMove.md lists the
-/// steps, and explains why a crash between any two of them is safe.
+/// Moves the member and keyspace records from the first shard to the cluster group (a dedicated Raft group), once all
+/// members support that. It stores no progress: each leader derives the next step from the state of the two groups.
+/// ClusterMove.md lists the steps, and explains why a crash between any two of them is safe.
 /// </summary>
 internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
 {

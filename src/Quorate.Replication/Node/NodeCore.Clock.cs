@@ -26,7 +26,7 @@ public sealed partial class NodeCore : IClockSurroundings
         if (Clock.State is var state && state != View.Clock) { Publish(View with { Clock = state }); }
     }
 
-    // A member that starts alone timestamps its single-voter shards by its own clock, so those prove nothing.
+    // A member that starts alone timestamps its single-voter shards by its own clock, so those are ignored.
     private long LastStampOf(IEnumerable<Replica> replicas) => replicas
         .Where(replica => replica.Members.NodesOfVoters.Any(voter => voter != Config.Node))
         .Select(static replica => replica.LastStamp.UnixMilliseconds).DefaultIfEmpty().Max();

@@ -13,10 +13,12 @@ public readonly record struct RequiredFile(string Path, bool IsConstant)
     internal Replica? Owner { get; init; }
 }
 
-/// <summary>Names the files whose loss the host must notice while the node runs.</summary>
+/// <summary>Lists the files that the host monitors, to detect their loss while the node runs.</summary>
 public sealed partial class NodeCore
 {
-    /// <summary>Lists the identity, the keys, and one file in each directory of each replica. Any thread.</summary>
+    /// <summary>
+    /// Lists the identity file, the encryption keys, and each replica's descriptor and manifest. Any thread.
+    /// </summary>
     public IEnumerable<RequiredFile> RequiredFiles()
     {
         IEnumerable<RequiredFile> files = _replicas.Values.SelectMany(FilesOf);

@@ -2,7 +2,10 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>The steps of a reader's thread. The thread may be suspended for any time between two steps.</summary>
+/// <summary>
+/// The operations of a thread that serves a local read. The simulator implements them to suspend the thread between any
+/// two.
+/// </summary>
 public interface IReaderThread
 {
     /// <summary>Opens a view of the node's applied state; null if the node cannot serve the shard.</summary>

@@ -92,8 +92,8 @@ public sealed partial class NodeCore
     }
 
     /// <summary>
-    /// The member that reported that a forced recovery declared this directory's member lost (gave it up); null if none
-    /// did.
+    /// The member that reported that a forced recovery from quorum loss declared this directory's member lost; null if
+    /// none did.
     /// </summary>
     /// <exception cref="CorruptFileException">The file is corrupt.</exception>
     public static NodeId? GivenUpBy(IFileSystem files)
@@ -110,7 +110,7 @@ public sealed partial class NodeCore
         return GivenUpFile.Read(files).Members;
     }
 
-    /// <summary>Records durably that the member of a data directory that is not open was given up.</summary>
+    /// <summary>Records durably, in a data directory that is not open, that its member was declared lost.</summary>
     /// <exception cref="DiskException">A disk operation failed.</exception>
     public static void RecordGivenUp(IFileSystem files, NodeId by)
     {
@@ -237,7 +237,7 @@ public sealed partial class NodeCore
         /// <summary>The corruption that prevented the opening, if peers can rebuild the replica.</summary>
         public CorruptFileException? Damage { get; private set; }
 
-        // The disk filled up while the replica was being created.
+        // True if the replica's creation may be incomplete: it has no WAL records, and is not a bootstrap shard.
         private bool IsUnfinished =>
             recovered is null && Shard != ShardId.First && !node.Config.Bootstrap.Any(first => first.Shard == Shard);
 

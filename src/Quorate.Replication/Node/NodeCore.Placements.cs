@@ -60,7 +60,7 @@ public sealed partial class NodeCore
         else { completed(RequestOutcome.NoShard); }
     }
 
-    /// <summary>Adds a volume to a keyspace, unless one was added since the caller looked.</summary>
+    /// <summary>Adds a volume to a keyspace, unless one was added since the caller read it.</summary>
     /// <param name="seen">The keyspace as the caller knows it. A restore may still be filling it.</param>
     /// <param name="isCoded">True if the volume is to use the keyspace's erasure code.</param>
     /// <param name="isConnected">False for a member to which the host has no connection.</param>

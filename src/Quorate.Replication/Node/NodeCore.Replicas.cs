@@ -5,8 +5,9 @@ using Quorate.Storage.Wal;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The table of replicas. Only the system loop changes it. To change a data loop's replica, it needs a control turn, in
-/// which all data loops pause.
+/// The node's table of replicas, including tombstones (replicas that were removed from their Raft group). Only the
+/// system loop (event loop 0) changes it. To change a replica of another loop (a data loop), it needs a control turn,
+/// in which all data loops pause.
 /// </summary>
 public sealed partial class NodeCore
 {

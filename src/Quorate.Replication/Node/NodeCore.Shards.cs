@@ -6,8 +6,8 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Calls for one shard. Those without a result are passed to the shard's loop. Those with a result need a control turn,
-/// in which all data loops pause.
+/// Operations on one shard. Those without a result are passed to the shard's event loop. Those with a result need a
+/// control turn, in which all loops except loop 0 pause.
 /// </summary>
 public sealed partial class NodeCore
 {
@@ -31,7 +31,7 @@ public sealed partial class NodeCore
         if (!IsStopping) { SendTo(shard, static replica => replica.Renew()); }
     }
 
-    /// <summary>Hands the leadership of a shard to another replica, if this node leads it.</summary>
+    /// <summary>Transfers the leadership of a shard to another replica, if this node leads it.</summary>
     public void TransferLeadership(ShardId shard, ReplicaId to) =>
         SendTo(shard, replica => replica.TransferLeadership(to));
 
@@ -107,6 +107,6 @@ public sealed partial class NodeCore
         });
     }
 
-    // The simulator observes replicas between any two turns, so this does not insist on a control turn.
+    // The simulator observes replicas between any two turns, so this does not assert a control turn.
     private Replica? Observe(ShardId shard) => Peek(shard) is { IsTombstoned: false } replica ? replica : null;
 }

@@ -65,7 +65,9 @@ public sealed partial class NodeCore : IDisposable
     /// <summary>The shards of this node, ordered by id. Any thread.</summary>
     public ImmutableArray<ShardId> Shards => [.. _replicas.Keys];
 
-    /// <summary>The keyspaces, as far as this node has applied them. Their replicas may follow. Any thread.</summary>
+    /// <summary>
+    /// The keyspaces, as far as this node has applied them. Their replicas may not exist yet. Any thread.
+    /// </summary>
     public KeyspaceList Keyspaces => Map.Keyspaces;
 
     /// <summary>The desired state of all shards, as far as this node has applied it. Any thread.</summary>
@@ -73,7 +75,7 @@ public sealed partial class NodeCore : IDisposable
 
     /// <summary>
     /// While true, ordinary commands (<see cref="CommandUrgency"/>) are refused with
-    /// <see cref="RequestOutcome.NoSpace"/>. When it becomes true, the node hands its leaderships over.
+    /// <see cref="RequestOutcome.NoSpace"/>. When it becomes true, the node transfers its leaderships.
     /// </summary>
     public bool DiskNearlyFull
     {
@@ -116,11 +118,13 @@ public sealed partial class NodeCore : IDisposable
     public ImmutableArray<string> OverQuota => Quotas.Reached;
 
     /// <summary>
-    /// The members that this one has recorded as permanently lost (given up) in a forced recovery. Any thread.
+    /// The members that a forced recovery from quorum loss declared permanently lost, as recorded here. Any thread.
     /// </summary>
     public ImmutableSortedSet<NodeId> GivenUpMembers => View.GivenUp.Members;
 
-    /// <summary>True while no replica may campaign, because the member may have been given up. Any thread.</summary>
+    /// <summary>
+    /// True while no replica may campaign, because the member may have been declared lost. Any thread.
+    /// </summary>
     public bool IsHeldBack => View.IsHeldBack;
 
     /// <summary>
@@ -129,7 +133,7 @@ public sealed partial class NodeCore : IDisposable
     /// </summary>
     public bool AwaitsStandby => View.AwaitsStandby;
 
-    /// <summary>The number of sleeping replicas. Any thread.</summary>
+    /// <summary>The number of sleeping (quiescent) replicas. Any thread.</summary>
     public int Sleepers => _replicas.Values.Count(static replica => replica.IsAsleep);
 
     /// <summary>How often a sleeping replica has closed its files. Any thread.</summary>
@@ -241,7 +245,7 @@ public sealed partial class NodeCore : IDisposable
         foreach (ShardLoop loop in Loops) { loop.Send(loop.Rest); }
     }
 
-    /// <summary>Begins a graceful stop: refuses new requests and hands every leadership over.</summary>
+    /// <summary>Begins a graceful stop: refuses new requests and transfers every leadership.</summary>
     public void BeginStop()
     {
         Publish(View with { IsStopping = true });

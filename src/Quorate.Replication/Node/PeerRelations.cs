@@ -4,8 +4,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The member-level part of the peer protocol. It decides which peers' frames are accepted, sends keepalives, and
-/// handles the items that belong to no replica. It runs on the system loop.
+/// The member-level part of the peer protocol. It decides which peers' frames (batches of messages) are accepted, sends
+/// keepalives, and handles the messages (items) that belong to no replica. It runs on event loop 0.
 /// </summary>
 internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
 {
@@ -34,7 +34,7 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
         }
         catch (DiskException e) when (e.Fault is DiskFault.Full or DiskFault.TooManyFiles)
         {
-            return false; // A peer that cannot be recorded is not heard until there is room again.
+            return false; // A peer that cannot be recorded is ignored until there is room again.
         }
 
         Hearing.Note(from);
@@ -68,14 +68,14 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
             foreach (NodeId peer in loop.Sleep.KeepalivePeers) { node.FrameTo(peer); }
         }
 
-        // The leaders that must contact a joining member may sleep until they hear from it.
+        // The leaders that must contact a joining member may sleep until they get a frame from it.
         if (node.Replicas.Any()) { return; }
         foreach (NodeId peer in Hearing.Known) { node.FrameTo(peer); }
     }
 
     /// <summary>
-    /// Greets the voters that this member has never met. Followers do not talk to each other until an election, and
-    /// then it would be too late to find out that one has lost its disk.
+    /// Exchanges greetings with the voters that have never connected, so that both record the other's data directory.
+    /// Followers do not contact each other until an election, when it is too late to detect a lost disk.
     /// </summary>
     public void GreetUnknownVoters()
     {
@@ -163,7 +163,7 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
     {
         if (node.View.Heard == Hearing.Heard && node.View.Directories == directories.Known) { return; }
         node.Publish(node.View with { Heard = Hearing.Heard, Directories = directories.Known });
-        node.PublishClock(); // The clock waits for the answers of the voters that are heard.
+        node.PublishClock(); // The clock waits for the answers of the live voters.
     }
 
     private void Greet()

@@ -13,6 +13,8 @@ internal sealed class QuotaWatch(NodeCore node)
     private const int MinReclaimPauseMilliseconds = 2000;
     private const int ReclaimBytesPerMillisecond = 8 * 1024; // Bounds the average cost of rewriting a full keyspace.
 
+    // For each shard: the earliest tick of the next space reclamation, and the applied index and change count at the
+    // last one.
     private readonly Dictionary<ShardId, (long NextTick, LogIndex Applied, ulong? Changes)> _reclaims = [];
     private readonly ImmutableSortedDictionary<ShardId, long>.Builder _reported =
         ImmutableSortedDictionary.CreateBuilder<ShardId, long>();

@@ -4,9 +4,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Decides when a starting member is ready: it has caught up, all kinds of keyspaces can be created, and each
-/// configured keyspace answers. Every wait after the first is bounded, so that what is missing never keeps the member
-/// from serving etcd clients. See Readiness.md.
+/// Decides when a starting member is ready: it has caught up, it knows the cluster's feature level, and each configured
+/// keyspace serves reads. Every wait after catching up has a timeout, so that an unavailable keyspace or member never
+/// keeps it from serving etcd clients. See Readiness.md.
 /// </summary>
 /// <param name="isJoining">True if the member promotes itself after it has joined as a learner.</param>
 /// <param name="keyspaces">One entry for each port of a keyspace.</param>
@@ -141,7 +141,7 @@ public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace>
         return ReadinessStep.Shard;
     }
 
-    // Each attempt costs the leader a round and an entry, so the pauses grow.
+    // Each attempt costs the leader a ReadIndex round and an entry, so the pauses back off exponentially.
     private TimeSpan NextCatchUpPause()
     {
         TimeSpan pause = _catchUpPause;

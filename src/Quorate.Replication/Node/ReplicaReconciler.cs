@@ -9,7 +9,9 @@ namespace Quorate.Replication;
 /// any two of them is safe.
 /// </summary>
 /// <remarks>
-/// Jobs create and delete the files, a few shards at a time, so that many changes do not block the loop.
+/// Jobs create and delete the files, a few shards at a time, so that many changes do not block the loop. The cluster
+/// group is the Raft group that stores the map. A standby member holds non-voting replicas in another region, which can
+/// take over from the primary region. A split creates a child shard from the files of its parent.
 /// </remarks>
 internal sealed class ReplicaReconciler(NodeCore node)
 {
@@ -187,7 +189,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
         && split.Voters.Contains(new(self, node.Config.Node))
         && (split.Stage == SplitStage.Begun || node.Find(split.Parent) is not null) ? split : null;
 
-    // The map may have placed it elsewhere meanwhile.
+    // The map may have assigned the replica to another node meanwhile.
     private bool IsWanted(ShardId shard, ReplicaId self) => !node.Map.Places(shard) || node.Map.ReplicaOn(node.Config.Node, shard) == self;
 
     private void WorkNext()

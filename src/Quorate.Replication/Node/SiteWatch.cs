@@ -9,7 +9,7 @@ namespace Quorate.Replication;
 /// have caught up. It replaces a site whose only replica is damaged, or whose members were removed. See Sites.md.
 /// </summary>
 /// <param name="node">The node.</param>
-/// <param name="placement">Knows which members are heard; null if the node takes no part in that.</param>
+/// <param name="placement">Knows which members are live; null if the node takes no part in placement.</param>
 internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
 {
     // For this number of election timeouts, the other sites can fetch what is still readable in a damaged one.
@@ -34,7 +34,8 @@ internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
             foreach (ShardId gone in _replaceAt.Keys.Where(_list.IsDeleted).ToArray()) { _replaceAt.Remove(gone); }
         }
 
-        // A control turn pauses the data loops, so a steady member asks for one only once in an election timeout.
+        // The check pauses all other event loops, so with several loops and no changes it runs only once per election
+        // timeout.
         bool isDue = hasChanged || node.ControlTurns.IsAtRest
             || node.Now % node.Config.Raft.ElectionTicks < node.Config.Raft.HeartbeatTicks;
         if (_available.Length > 0 && isDue) { node.Control(CheckAll); }

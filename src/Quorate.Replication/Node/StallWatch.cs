@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Detects that the disk does not finish a write and fsync of the log, and hands leaderships over meanwhile. Such a
-/// leader still sends heartbeats, so no follower would replace it. The same holds while the disk is nearly full.
+/// Detects a stalled disk, on which a WAL write or fsync does not finish, and transfers this node's leaderships to
+/// other members. Such a leader still sends heartbeats, so no follower would replace it. Leaderships are also
+/// transferred while the disk is nearly full.
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="placement">Exchanges loads with the other members; null if the node does not.</param>
@@ -12,7 +13,8 @@ internal sealed class StallWatch(NodeCore node, PlacementRunner? placement)
 {
     private readonly LogLane[] _lanes =
         [.. node.Loops.SelectMany(static loop => new[] { loop.SystemLog, loop.DataLog })];
-    private readonly long[] _awaited = new long[2 * node.Loops.Length]; // What each lane had submitted at _since.
+    // For each lane (ordered stream of WAL batches): the number of batches submitted by _waitStartTick.
+    private readonly long[] _awaited = new long[2 * node.Loops.Length];
     private long _since;
     private long _nextHandOver;
     private bool _isFull;
