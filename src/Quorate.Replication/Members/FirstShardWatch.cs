@@ -4,8 +4,9 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The first shard (that of the default keyspace) follows the membership of the cluster group. This class makes the
-/// cluster group wait until the first shard has applied a change too. In any other group it does nothing.
+/// The cluster group is the Raft group that stores the cluster's metadata. The first shard (that of the default
+/// keyspace) repeats each of its membership changes. This class makes the cluster group wait until the first shard has
+/// applied a change too. In any other group it does nothing.
 /// </summary>
 internal sealed class FirstShardWatch(ShardLoop loop, Replica replica, RaftCore raft)
 {
@@ -34,7 +35,7 @@ internal sealed class FirstShardWatch(ShardLoop loop, Replica replica, RaftCore 
     }
 
     /// <summary>
-    /// Notes the learners that a change has promoted. Call it before <see cref="ReplicaMembers.UpdateStandbys"/>.
+    /// Records the learners that a change has promoted. Call it before <see cref="ReplicaMembers.UpdateStandbys"/>.
     /// </summary>
     public void NotePromotions(Membership before)
     {

@@ -8,22 +8,27 @@ internal sealed class HandOverQueue(ShardLoop loop, Replica replica, RaftCore ra
 {
     // Invariant: a request is completed exactly when it leaves this list. The replica stays awake while one is listed.
     private readonly List<HandOverRequest> _waiting = [];
+
+    // The transfer that the placement planner has requested, and the tick of that request.
     private (ReplicaId To, long Tick)? _offer;
 
-    /// <summary>True if no request waits.</summary>
+    /// <summary>True if no request waits and no planned transfer is pending.</summary>
     public bool IsIdle => _waiting.Count == 0 && _offer is null;
 
     /// <summary>True if this replica leads because an operator has chosen it.</summary>
     public bool IsPinned => raft.IsPinned;
 
-    /// <summary>Transfers the leadership for the planner, if the target proves that it can take over at once.</summary>
+    /// <summary>
+    /// Schedules a transfer for the placement planner. It begins only if, within an election timeout, the target
+    /// responds and has caught up.
+    /// </summary>
     public void Offer(NodeId to)
     {
         _offer = (replica.Members.ReplicaOn(to), replica.Now);
         replica.MarkDirty();
     }
 
-    /// <summary>Transfers the leadership, and completes the request once its target leads or its time is up.</summary>
+    /// <summary>Starts a transfer, and completes the request once its target leads or it times out.</summary>
     public void Add(HandOverRequest request)
     {
         ReplicaId target = replica.Members.ReplicaOn(request.To);
@@ -61,7 +66,7 @@ internal sealed class HandOverQueue(ShardLoop loop, Replica replica, RaftCore ra
         _offer = null;
     }
 
-    // Writes wait during a transfer, so it begins only when the target has answered after the offer.
+    // Writes wait during a transfer, so it begins only once the target has responded after it was scheduled.
     private void TickOffer(ReplicaId to, long since)
     {
         if (!replica.HoldsLeadership || IsPinned || replica.Now - since > replica.Config.Raft.ElectionTicks)
@@ -76,7 +81,8 @@ internal sealed class HandOverQueue(ShardLoop loop, Replica replica, RaftCore ra
         }
     }
 
-    // A new leader would have to restart a snapshot transfer.
+    // True during another transfer, a split that freezes the membership, or a snapshot transfer, which a new leader
+    // would have to restart.
     private bool IsBusy() => !raft.Status.Transferee.IsNone || replica.Splits.PinsMembers
         || raft.Status.Followers.Any(one => one.State == ProgressState.Snapshot && replica.Peers.Hears(one.Id));
 

@@ -6,8 +6,9 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Proposes the changes of a group's membership. The leader lets the state machine validate each command about members,
-/// and puts an accepted one into the membership entry itself. One entry thus changes both the group and the machine's
-/// records, on every replica. See Members.md.
+/// and puts an accepted one into the membership entry itself. One entry thus changes both the Raft membership and the
+/// state machine's records of members and keyspaces, on every replica. The cluster group is the Raft group that keeps
+/// those records; the first shard (that of the default keyspace) follows its membership. See Members.md.
 /// </summary>
 internal sealed class MemberChanges(
     ShardLoop loop, Replica replica, RaftCore raft, IClusterMachine? cluster, LeaderQueue queue,
@@ -93,7 +94,9 @@ internal sealed class MemberChanges(
         return outcome;
     }
 
-    /// <summary>Removes a given-up member from the cluster, if this replica leads and can change the members.</summary>
+    /// <summary>
+    /// Removes a member that a forced recovery declared lost, if this replica leads and can change the membership.
+    /// </summary>
     public void Expel(NodeId member)
     {
         if (!raft.CanChangeMembership) { return; }

@@ -10,18 +10,23 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class ReachWatch(ShardLoop loop, Replica replica)
 {
+    // The inputs of the last check: the term, the tick, and the reachable nodes (compared by reference).
     private (Term Term, long Tick, object? Heard) _checked;
+
+    // The last known leader, and the last tick at which this replica knew of a leader.
     private ReplicaId _lastLeader;
     private long _lastLedAt;
     private long _leadsSince;
     private NodeId[] _reachable = [];
+
+    // The members to list in the next notice; null if no notice is due.
     private NodeId[]? _unreported;
 
     private bool IsWatching =>
         replica.Role == Role.Leader && !replica.IsHalted && loop.Level >= FeatureLevel.ReachNotices;
 
     /// <summary>
-    /// Runs in a tick for which no visit is scheduled. Returns true if <see cref="Check"/> needs one.
+    /// Runs in a tick in which the event loop would skip this replica. Returns true if <see cref="Check"/> must run.
     /// </summary>
     public bool Tick()
     {
@@ -81,6 +86,7 @@ internal sealed class ReachWatch(ShardLoop loop, Replica replica)
         return heard != _reachable.Length;
     }
 
+    // If a notice is already pending, only the members that are in both lists count as reachable.
     private void Report(NodeId[] reachable) => _unreported = [.. reachable.Intersect(_unreported ?? reachable)];
 
     // Followers exchange no messages, so a new leader can at first only check whether their nodes are live.

@@ -5,8 +5,9 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// What a replica knows about the members of its group beyond Raft's membership: the node of each, and which are full
-/// members without a vote ("on standby", which is unrelated to the standby region). It keeps both in the shard's store.
+/// What a replica knows about the members of its group beyond Raft's membership: the node of each (its place), and
+/// which are full members without a vote. Those are called "on standby", which is unrelated to the standby region, and
+/// exist only in the cluster group, the Raft group of the cluster's metadata. Both facts are kept in the shard's store.
 /// See Members.md.
 /// </summary>
 internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter scratch)
@@ -200,7 +201,7 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
         replica.Engine.Put(HostRecords.StandbysKey, scratch.Written);
     }
 
-    // A planned switch is the exception: it turns full members into learners of the standby region.
+    // A planned switchover to the standby region is the exception: it turns full members into ordinary learners.
     private ImmutableSortedSet<ReplicaId> WithoutDemoted(ImmutableSortedSet<ReplicaId> standbys, PlacementTable? table)
     {
         if (table is null) { return standbys; }

@@ -9,17 +9,17 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
 {
     public const int MaxMissingEntries = 256; // Under load, some entries are always in flight.
 
-    // When each replica was last heard. Invariant: it is read only while this replica is awake, because a sleeping
-    // group exchanges no messages.
+    // The tick of the last message from each replica. Reachability relies on it only while this replica is awake,
+    // because a sleeping (quiescent) group exchanges no messages.
     private readonly SortedList<ReplicaId, long> _heardTick = [];
 
     /// <summary>
-    /// True if this replica leads, or has heard its leader within an election timeout. Knowing a leader is not enough,
-    /// because a replica that may not campaign never forgets one.
+    /// True if this replica leads, or its leader is reachable. Knowing a leader is not enough, because a replica that
+    /// may not campaign never forgets one.
     /// </summary>
     public bool HearsLeader => raft.Role == Role.Leader || Hears(raft.Leader);
 
-    /// <summary>True if this replica is in service and hears no leader.</summary>
+    /// <summary>True if this replica has not been removed, and has no contact with a leader.</summary>
     public bool HasNoLeader => !replica.IsTombstoned && !HearsLeader;
 
     /// <summary>
@@ -32,10 +32,10 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
     /// <summary>True if an index is at least nine tenths of the last: etcd's condition for a promotion.</summary>
     public static bool IsInSync(LogIndex match, LogIndex last) => (UInt128)match.Value * 10 >= (UInt128)last.Value * 9;
 
-    /// <summary>Notes that a message of another replica has arrived.</summary>
+    /// <summary>Records that a message from another replica has arrived.</summary>
     public void NoteHeard(ReplicaId other) => _heardTick[other] = loop.Now;
 
-    /// <summary>Gives a new timeout to each replica whose node is heard, because this replica wakes.</summary>
+    /// <summary>Called when this replica wakes. Restarts the timeout of each replica whose node is reachable.</summary>
     public void RestartTimeouts()
     {
         foreach ((ReplicaId other, NodeId node) in replica.Members.Places)
@@ -44,7 +44,10 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
         }
     }
 
-    /// <summary>True if a replica was heard within an election timeout. During sleep, its node counts.</summary>
+    /// <summary>
+    /// True if a replica has sent a message within an election timeout. While the group sleeps, it suffices that the
+    /// replica's node is reachable.
+    /// </summary>
     public bool Hears(ReplicaId other) => replica.IsAsleep
         ? HearsNodeOf(other)
         : _heardTick.TryGetValue(other, out long heard) && loop.Now - heard <= loop.Config.Raft.ElectionTicks;
@@ -52,10 +55,10 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
     /// <summary>True if a message of a replica has arrived after this tick.</summary>
     public bool HasHeardAfter(ReplicaId other, long tick) => _heardTick.GetValueOrDefault(other) > tick;
 
-    /// <summary>True if this node hears the node of a replica, in any group.</summary>
+    /// <summary>True if the node of a replica is reachable, judging by the traffic of all groups.</summary>
     public bool HearsNodeOf(ReplicaId other) => loop.Hearing.Hears(replica.PlaceOf(other));
 
-    /// <summary>True if this node hears the nodes of a quorum of the voters.</summary>
+    /// <summary>True if the nodes of a quorum of the voters are reachable.</summary>
     public bool HearsQuorumOfNodes()
     {
         int heard = 0;
@@ -63,11 +66,13 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
         return 2 * heard > raft.Membership.Voters.Length;
     }
 
-    /// <summary>True if this replica hears a quorum of the given voters. It always hears itself.</summary>
+    /// <summary>True if a quorum of the given voters is reachable. This replica counts as reachable.</summary>
     public bool HearsQuorumOf(ReplicaId[] voters) =>
         2 * voters.Count(voter => voter == replica.Id || Hears(voter)) > voters.Length;
 
-    /// <summary>True if it hears a quorum of the voters after these steps. Otherwise the group would stall.</summary>
+    /// <summary>
+    /// True if a quorum of the voters is reachable after these steps. Otherwise the group would stall.
+    /// </summary>
     public bool HearsQuorumAfter(ImmutableArray<(MembershipStep Step, ReplicaId Replica)> steps) => HearsQuorumOf(
     [
         .. raft.Membership.Voters.Except(steps.Select(static step => step.Replica)),
@@ -78,7 +83,7 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
     public bool IsInSync(ReplicaId other) => MatchOf(other) is { } match && IsInSync(match, raft.LastIndex);
 
     /// <summary>
-    /// True if the other replica is heard and lacks almost nothing, so its vote can replace another without weakening
+    /// True if the other replica is reachable and lacks few entries, so its vote can replace another without weakening
     /// the group. Nine tenths of a long log are not enough for that.
     /// </summary>
     public bool IsCaughtUp(ReplicaId other) => MatchOf(other) is { } match && IsInSync(match, raft.LastIndex)

@@ -4,7 +4,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Plans the leadership transfers that balance leaders across the members. Placements.md has the rules.
+/// Plans the leadership transfers that balance leaders across the members, in proportion to their weights: first within
+/// each sharded keyspace, then over all shards. Placements.md has the rules.
 /// </summary>
 internal sealed class LeaderBalancer
 {

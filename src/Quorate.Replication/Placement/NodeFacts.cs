@@ -36,7 +36,8 @@ public readonly record struct HeldShard(ShardId Shard, long Bytes, bool IsLeader
     /// <summary>Its write rate in bytes per second, over about the last half minute.</summary>
     public long RecentRate { get; init; }
 
-    // From the lowest bit: leader | pinned | unready | unheard, 3 bits | rate in 4 KiB. Earlier releases know 0 and 1.
+    // From the lowest bit: leader, pinned, unready, unreachable peers (3 bits), recent rate in 4 KiB/s. Earlier
+    // releases know only the values 0 and 1.
     internal ulong State => (IsLeader ? 1UL : 0) | (IsPinned ? 2UL : 0) | (IsUnready ? 4UL : 0)
         | ((ulong)(uint)Unheard << 3) | ((ulong)(RecentRate / RateUnit) << 6);
 
@@ -193,7 +194,7 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
     }
 }
 
-/// <summary>What the planner knows about a member.</summary>
+/// <summary>What the placement planner knows about a member.</summary>
 /// <param name="Traits">The member's record in the map.</param>
 public sealed record NodeFacts(MemberTraits Traits)
 {
@@ -206,7 +207,7 @@ public sealed record NodeFacts(MemberTraits Traits)
     /// <summary>True for a full member. A learner gets no replica of a shard with a replication factor.</summary>
     public bool IsVoter { get; init; }
 
-    /// <summary>The milliseconds since the member was last heard; 0 while it is reachable.</summary>
+    /// <summary>The milliseconds since the last contact with the member; 0 while it is reachable.</summary>
     public long Silence { get; init; }
 
     /// <summary>
@@ -217,7 +218,9 @@ public sealed record NodeFacts(MemberTraits Traits)
     /// <summary>The member's last load report; null before the first.</summary>
     public NodeLoad? Load { get; init; }
 
-    /// <summary>A standby member's last report of its replicas.</summary>
+    /// <summary>
+    /// If this is a standby member (a non-voter for disaster recovery), its last report of its replicas.
+    /// </summary>
     internal IReadOnlyDictionary<ShardId, StandbyCopy> Copies { get; init; } =
         ImmutableSortedDictionary<ShardId, StandbyCopy>.Empty;
 

@@ -53,8 +53,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         return new(draft.Steps, spread.Plan(calm), isOutage);
     }
 
-    // More than a third of the members, or two whole zones, point to a network or power failure. Copying would worsen
-    // it.
+    // If more than a third of the members, or two whole zones, are unreachable, a network or power failure is likely.
+    // Rebuilding replicas would make it worse.
     private static bool IsOutageOf(PlacementTable table, ImmutableArray<NodeFacts> nodes)
     {
         if (!nodes.Any(static node => node.IsLost)) { return false; }
@@ -65,7 +65,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         return 3 * silent.Length > nodes.Length || deadZones > 1;
     }
 
-    // The shard with the fewest replicas goes first.
+    // Replaces missing and lost replicas. The shard with the fewest live replicas goes first. A replication factor of 0
+    // means a replica on every full member.
     private static void Repair(PlanDraft draft)
     {
         NodeId[] full = [.. draft.Nodes.Where(static node => node.IsVoter && node.Mode != MemberMode.Leaving).Select(static node => node.Node)];
@@ -206,6 +207,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         }
     }
 
+    // Moves the largest possible replica off each member whose disk is too full.
     private static void RelieveDisks(PlanDraft draft, PlacementLimits limits)
     {
         foreach (NodeFacts full in draft.Nodes.Where(node => node.IsHeard && draft.PercentOf(node.Node) > limits.FullPercent).ToArray())

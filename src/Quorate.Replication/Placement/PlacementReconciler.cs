@@ -5,9 +5,9 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Makes each group's membership match the <see cref="ShardMap"/>. The keeper is the shard that stores the map. A
-/// group's leader proposes the changes, and reports the result to the map. Placements.md explains why this needs no
-/// version of its own, and why a node may trust the map.
+/// Makes each Raft group's membership match the desired placement in the <see cref="ShardMap"/>. The map is stored in
+/// the map shard. A group's leader proposes the membership changes, and reports the result to the
+/// map. Placements.md explains why this needs no version of its own, and why a node may trust the map.
 /// </summary>
 internal sealed class PlacementReconciler(NodeCore node)
 {
@@ -15,18 +15,23 @@ internal sealed class PlacementReconciler(NodeCore node)
 
     // Groups whose members may differ from the desired or reported ones.
     private readonly SortedSet<ShardId> _noted = [];
+
+    // Groups with a membership report in progress, and the confirmed reports that have yet to be proposed.
     private readonly SortedSet<ShardId> _reporting = [];
     private readonly List<PlacementChange.Report> _reports = [];
 
-    // The leaders, and their terms when the read of the map began.
+    // The local leaders that wait for the read of the map, and their terms when that read began.
     private List<(Replica Replica, Term Term)> _asked = [];
     private ShardMap? _seen; // The map at the last comparison.
     private bool _isAsking;
     private bool _mayAct;
+
+    // When the map shard last had a reachable leader, or the timeout below last expired.
     private long _heardTick;
 
-    // If the keeper has no leader for this many ticks, this node may be partitioned, and transfers its leaderships. The
-    // timeout grows each time, because the keeper itself may be down, and then a transfer does not help.
+    // If the map shard has no leader for this many ticks, this node may be partitioned, and transfers its
+    // leaderships. The timeout grows each time, because that shard itself may be down, and then a transfer does not
+    // help.
     private long _timeoutTicks;
 
     /// <summary>True if a read of the map has completed, or a report is ready to be proposed.</summary>
@@ -51,7 +56,7 @@ internal sealed class PlacementReconciler(NodeCore node)
         else if (!_isAsking && (_noted.Count > 0 || !ReferenceEquals(node.Map, _seen))) { node.Control(Compare); }
     }
 
-    /// <summary>Notes that a group's members may have changed, or that this node has become its leader.</summary>
+    /// <summary>Records that a group's members may have changed, or that this node has become its leader.</summary>
     public void Note(ShardId shard) => _noted.Add(shard);
 
     /// <summary>
@@ -85,8 +90,8 @@ internal sealed class PlacementReconciler(NodeCore node)
         foreach (Replica replica in Led()) { Leave(replica); }
     }
 
-    // This member may have been removed, and another leader may know that. A site (an independent full copy of a
-    // keyspace) keeps its leader, because it must serve during a network partition.
+    // This node is partitioned and may have been removed, which another leader may know. A site (an independent full
+    // copy of a keyspace) keeps its leader, because it must serve during a network partition.
     private void HandAllOver()
     {
         foreach (Replica replica in Led().Concat(LedButUnlisted()))
@@ -143,14 +148,15 @@ internal sealed class PlacementReconciler(NodeCore node)
         node.Keyspaces.Shards.Prepend(ShardId.Cluster).Prepend(ShardId.First).Where(shard => shard != node.Map.Keeper)
             .Select(node.Find).OfType<Replica>().Where(replica => replica.Role == Role.Leader);
 
-    // After a restart the map can lack a keyspace whose replicas are here, until a leader confirms the keeper's log.
+    // After a restart the map can lack a keyspace whose replicas are here, until a leader confirms the map shard's
+    // log.
     private IEnumerable<Replica> LedButUnlisted() => node.Shards
         .Where(shard => shard != ShardId.First && shard != ShardId.Cluster && node.Keyspaces.Find(shard) is null)
         .Where(shard => node.Config.Bootstrap.All(born => born.Shard != shard))
         .Select(node.Find).OfType<Replica>().Where(static replica => replica.Role == Role.Leader);
 
     // Two alternating leaders, one with a stale map, would add and remove the same replica forever. A linearizable read
-    // of the keeper's group proves that this node's map is at least as new as the start of that read.
+    // of the map shard's group proves that this node's map is at least as new as the start of that read.
     private void Ask(Replica keeper)
     {
         _isAsking = true;

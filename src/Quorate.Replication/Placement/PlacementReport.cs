@@ -29,7 +29,9 @@ public sealed record PlacedGroup(ShardPlacements Shard, ImmutableArray<NodeId> V
 }
 
 /// <summary>
-/// One node's view of the actual and the desired placement, for operators and for validating their requests.
+/// One node's view of the actual and the desired placement of replicas, for operators and for validating their
+/// requests. The cluster group is the Raft group that stores the placement map. A site is a shard that is an
+/// independent full copy of its keyspace.
 /// </summary>
 /// <param name="Table">The map.</param>
 /// <param name="Nodes">All members.</param>
@@ -58,7 +60,7 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// <summary>The keyspaces, which identify the shards that are sites.</summary>
     public KeyspaceList Keyspaces { get; init; } = KeyspaceList.Empty;
 
-    /// <summary>The shards whose leader has changed recently.</summary>
+    /// <summary>The shards whose leader has changed recently, and is therefore not moved again yet.</summary>
     public IReadOnlySet<ShardId> Resting { get; init; } = ImmutableSortedSet<ShardId>.Empty;
 
     /// <summary>
@@ -199,6 +201,7 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
         return [.. planned.Wanted.Select(static placement => placement.Node).Order()];
     }
 
+    // The members that a group is assumed to have until its leader first reports them to the map.
     private ImmutableArray<Placement> BeforeFirstReport(ShardPlacements shard) =>
         shard.UnreportedVoters(Keyspaces) is { IsEmpty: false } voters
             ? [.. voters, .. shard.Wanted.Where(static one => one.Part == ReplicaPart.Learner)]

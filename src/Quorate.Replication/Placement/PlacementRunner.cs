@@ -5,16 +5,16 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// A node's part in replica placement. It reports its load to the other members and its zone to the map, and it
-/// transfers its leaderships during maintenance or a drain. While it leads the cluster group, it makes a plan every
-/// second and proposes the steps.
+/// A node's part in replica placement. It reports its load to the other members and its traits (zone, labels, weight)
+/// to the placement map, and it transfers its leaderships during maintenance or a drain. While it leads the cluster
+/// group, the Raft group that stores the map, it makes a plan every second and proposes the steps.
 /// </summary>
 internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 {
     private readonly SortedDictionary<NodeId, NodeLoad> _loads = [];
     private readonly SortedDictionary<NodeId, Dictionary<ShardId, StandbyCopy>> _copies = [];
 
-    // The tick at which each member was last heard, or else first known.
+    // The tick of the last contact with each member, or else the tick at which it became known.
     private readonly SortedDictionary<NodeId, long> _heard = [];
 
     // The NodeCore.Age until which each shard's leader is not moved again.
@@ -31,13 +31,15 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     private long _reportedTick;
     private long _leadingSince;
     private long _nextTransfers; // The tick by which the reports show the outcome of the last transfers.
+
+    // The number of proposed moves and splits that have not completed.
     private int _inFlight;
     private bool _isDescribing;
     private bool _isReportingEncryption;
     private bool _isOutage;
     private bool _isLeading;
 
-    /// <summary>A copy of the set of shards that keep their leader for now.</summary>
+    /// <summary>A copy of the set of shards whose leader is not moved yet, because it was moved recently.</summary>
     public IReadOnlySet<ShardId> Resting => _resting.Keys.ToHashSet();
 
     /// <summary>
@@ -113,7 +115,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         GroupChange? change =
             GroupChange.Next(keeper.Membership, wanted, keeper.Peers.IsCaughtUp, static _ => false, isSettled: true);
 
-        // The leader keeps its vote until it has transferred leadership; see HandOver.
+        // The leader keeps its vote until it has transferred leadership; see ShedLeaderships.
         ImmutableArray<(MembershipStep Step, ReplicaId Replica)> steps = [.. (change?.Steps ?? []).Where(step => step.Replica != keeper.Id)];
         return steps.Length > 0
             && keeper.MemberChanges.Propose(new(steps, JointTransition.Auto, default), []) == ProposeOutcome.Appended;
@@ -144,7 +146,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     /// <summary>Records a standby member's report of its replicas' progress.</summary>
     public void Heard(NodeId from, Dictionary<ShardId, StandbyCopy> copies) => _copies[from] = copies;
 
-    /// <summary>True if a member was heard within the last three load report intervals.</summary>
+    /// <summary>True if there was contact with a member within the last three load report intervals.</summary>
     public bool HasHeardLately(NodeId member) =>
         node.Now - _heard.GetValueOrDefault(member, node.Now) <= 3L * config.LoadTicks;
 
@@ -169,8 +171,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     ];
 
     /// <summary>
-    /// Returns what this node knows about all members. The cluster group's leader hears all of them directly. The
-    /// others rely on load reports, and so use a longer timeout.
+    /// Returns what this node knows about all members. The cluster group's leader is in direct contact with all of
+    /// them. The others rely on load reports, and so use a longer timeout.
     /// </summary>
     public ImmutableArray<NodeFacts> Facts(PlacementTable table)
     {

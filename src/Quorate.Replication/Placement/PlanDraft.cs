@@ -4,7 +4,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The planner's working state: each member's free space and load, as if the steps so far were complete.
+/// The placement planner's working state: each member's free space and load, as if the steps so far were complete. A
+/// member's load is the sum of the costs of its replicas; see <see cref="UnitsOf"/>.
 /// </summary>
 internal sealed class PlanDraft
 {
@@ -100,7 +101,9 @@ internal sealed class PlanDraft
     /// <summary>Returns the facts about a member; null if it has left the cluster.</summary>
     public NodeFacts? Find(NodeId node) => _nodes.GetValueOrDefault(node)?.Facts;
 
-    /// <summary>True if the node is a member and is not lost.</summary>
+    /// <summary>
+    /// True if the node is a member, and has not been unreachable for so long that it counts as lost.
+    /// </summary>
     public bool IsThere(NodeId node) => Find(node) is { IsLost: false };
 
     /// <summary>The size of the shard's largest replica.</summary>
@@ -192,7 +195,7 @@ internal sealed class PlanDraft
             .Select(static node => node.Facts.Node).FirstOrDefault(NodeId.None);
     }
 
-    /// <summary>A member's load from a label's shards plus further units, relative to its weight.</summary>
+    /// <summary>A member's load from a label's shards plus an added cost, relative to the member's weight.</summary>
     public Int128 LoadWith(NodeId node, long units, string label) =>
         (Int128)(_nodes[node].UnitsOf(label) + units) * 1000 / _nodes[node].Facts.Traits.Weight;
 
@@ -223,7 +226,7 @@ internal sealed class PlanDraft
         return shares;
     }
 
-    /// <summary>The weight of one replica: its size, a fixed cost, and its recent writes.</summary>
+    /// <summary>The cost of one replica in bytes: its size, a fixed overhead, and its recent writes.</summary>
     public long UnitsOf(ShardPlacements shard) => SizeOf(shard) + _limits.BytesOfCopy + (_paces.GetValueOrDefault(shard.Shard) * _limits.SecondsOfWrites);
 
     /// <summary>A node's disk usage in percent, including incoming replicas; 0 if it is unknown.</summary>

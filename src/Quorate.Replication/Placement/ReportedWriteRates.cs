@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The write rate of each shard, as its holders have reported it. A restarted member has lost its measurements and
-/// would look idle, so a lower rate is ignored for ten minutes.
+/// The write rate of each shard, as the members with its replicas have reported it. A restarted member has lost its
+/// measurements and would look idle, so a lower rate is ignored for ten minutes.
 /// </summary>
 internal sealed class ReportedWriteRates
 {

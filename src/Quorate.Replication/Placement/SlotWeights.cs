@@ -3,7 +3,9 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Adds up the bytes of a shard's rows by slot, and finds the slot that divides them best.</summary>
+/// <summary>
+/// Adds up the bytes of a shard's rows by hash slot, and finds the slot at which a split divides them most evenly.
+/// </summary>
 /// <param name="slots">
 /// The shard's hash slots. Rows of other slots, such as those left over from a split, are ignored.
 /// </param>

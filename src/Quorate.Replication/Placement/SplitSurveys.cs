@@ -7,14 +7,14 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Measures the size and the write rate of the shards that this member leads and that have automatic splits enabled,
-/// and proposes where to split them. A survey samples a shard's rows by hash slot, and runs only above a threshold.
+/// and proposes where to split them. Once a shard exceeds a threshold, a background scan samples its rows by hash slot.
 /// This class runs in control turns (all data loops paused). See Splits.md.
 /// </summary>
 internal sealed class SplitSurveys(NodeCore node, PlacementConfig config)
 {
     private const int BusyReports = 12; // Load reports for which a shard must stay busy: a minute by default.
 
-    // A large shard is sampled again after it has changed by an eighth of the threshold.
+    // A large shard is scanned again after it has changed by an eighth of the threshold.
     private const int SurveysPerThreshold = 8;
 
     private readonly SortedDictionary<ShardId, Watch> _watches = [];
@@ -82,7 +82,7 @@ internal sealed class SplitSurveys(NodeCore node, PlacementConfig config)
         watch.CountWrites(watch.NewWeights());
     }
 
-    // A busy shard is surveyed too, because only its stored state shows whether it is a cache, which cannot be split.
+    // A busy shard is scanned too, because only its stored state shows whether it is a cache, which cannot be split.
     private static bool IsDue(Watch watch)
     {
         if (watch.ByLoad is not null && watch.Surveyed.Tick < watch.BusySince.Tick) { return true; }
@@ -110,7 +110,7 @@ internal sealed class SplitSurveys(NodeCore node, PlacementConfig config)
                 view.Dispose();
                 _isSurveying = false;
 
-                // The scrubber deals with damage. The survey is repeated after the others that are due.
+                // The scrubber deals with damage. The scan is repeated after the others that are due.
                 if (failure is not (null or DiskException or CorruptFileException)) { throw failure; }
                 if (failure is not null) { watch.Surveyed = watch.Surveyed with { Size = 0 }; }
                 long threshold = watch.Basis.Policy.Bytes;
@@ -134,6 +134,7 @@ internal sealed class SplitSurveys(NodeCore node, PlacementConfig config)
             (Written - earlier.Written) * 1000 / Math.Max(1, Milliseconds - earlier.Milliseconds);
     }
 
+    // The measurements and split proposals of one shard.
     private sealed class Watch(Replica replica, Basis basis, NodeCore node)
     {
         public Replica Replica => replica;

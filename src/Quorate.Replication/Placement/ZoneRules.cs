@@ -43,7 +43,7 @@ internal sealed class ZoneRules
         new([.. nodes.Where(static node => node is { IsVoter: true, IsLost: false } && node.Mode != MemberMode.Leaving).Select(static node => node.Traits)]);
 
     /// <summary>
-    /// Returns the score of a shard's holders, which is 0 if they follow the rule. Outer levels weigh more.
+    /// Returns the score of the members that host a shard, which is 0 if no zone has too many. Outer levels weigh more.
     /// </summary>
     public int Excess(IReadOnlyCollection<NodeId> holders, int copies)
     {

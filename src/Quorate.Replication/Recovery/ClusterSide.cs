@@ -5,10 +5,10 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// One member's view of the cluster after a forced recovery from quorum loss. Its side is the set of members with which
-/// it continues the cluster. The given-up members are those that this side declared permanently lost.
+/// it continues the cluster. The recovery declared the other members permanently lost.
 /// </summary>
 /// <remarks>
-/// Format: u8 (1) | cluster u64 | node u64 | count varuint | members, each u64 | given-up members to the end, each
+/// Format: u8 (1) | cluster u64 | node u64 | count varuint | members, each u64 | lost members to the end, each
 /// id u64, time varint, peer URLs text.
 /// </remarks>
 /// <param name="Cluster">The cluster.</param>

@@ -5,12 +5,12 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The file "given-up", which records the members that a forced recovery from quorum loss declared permanently lost
-/// (gave up). It exists only on members that took part in such a recovery, or learned of one.
+/// The file "given-up", which records the members that a forced recovery from quorum loss declared permanently lost. It
+/// exists only on members that took part in such a recovery, or learned of one.
 /// </summary>
-/// <param name="Members">The members that this one has given up. Each has a line "member ID".</param>
+/// <param name="Members">The members that this one has declared lost. Each has a line "member ID".</param>
 /// <param name="By">
-/// The member that reported that this member itself was given up, or none. It is stored in a line "by ID".
+/// The member that reported that this member itself was declared lost, or none. It is stored in a line "by ID".
 /// </param>
 internal sealed record GivenUpFile(ImmutableSortedSet<NodeId> Members, NodeId By)
 {

@@ -7,7 +7,7 @@ namespace Quorate.Replication;
 /// <summary>A present or former member of the cluster.</summary>
 /// <param name="Id">The member.</param>
 /// <param name="GivenUpAt">
-/// The Unix time in milliseconds at which a forced recovery declared it lost (gave it up); 0 if none has.
+/// The Unix time in milliseconds at which a forced recovery declared it lost; 0 if none has.
 /// </param>
 /// <param name="PeerUrls">Its last known peer addresses, separated by spaces; empty if they are unknown.</param>
 public sealed record KnownMember(NodeId Id, long GivenUpAt, string PeerUrls);
@@ -47,7 +47,7 @@ public sealed class KnownMembers
     public ImmutableList<KnownMember> All { get; private set; } = [];
 
     /// <summary>
-    /// Merges information about a member. The earliest given-up time and the latest address are kept.
+    /// Merges information about a member. The earliest time of loss and the latest address are kept.
     /// </summary>
     public void Note(KnownMember member)
     {

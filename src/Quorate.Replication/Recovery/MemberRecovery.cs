@@ -5,7 +5,7 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// One member's part in a forced recovery from quorum loss. It executes the orders of a <see cref="RecoveryPlan"/>, and
-/// maintains the fence: survivors exchange no traffic with the members that the operator declared lost (gave up). See
+/// maintains the fence: survivors exchange no regular traffic with the members that the operator declared lost. See
 /// Recovery.md.
 /// </summary>
 internal sealed class MemberRecovery(NodeCore node)
@@ -20,7 +20,7 @@ internal sealed class MemberRecovery(NodeCore node)
         set => node.Publish(node.View with { GivenUp = value });
     }
 
-    /// <summary>If the peer was given up, notifies it of that, at most once per heartbeat interval.</summary>
+    /// <summary>If the peer was declared lost, notifies it of that, at most once per heartbeat interval.</summary>
     public void Notify(NodeId peer)
     {
         bool isRecent = _notifiedTick.TryGetValue(peer, out long tick) &&
@@ -31,11 +31,11 @@ internal sealed class MemberRecovery(NodeCore node)
     }
 
     /// <summary>
-    /// Merges another member's list of given-up members. If this member is on the list, it records that and stops.
+    /// Merges another member's list of lost members. If this member is on the list, it records that and stops.
     /// Otherwise it fences them too, which is how members that join later learn of the fence.
     /// </summary>
     /// <param name="by">The member that sent the list. The list is ignored if that member is fenced.</param>
-    /// <param name="members">The given-up members.</param>
+    /// <param name="members">The lost members.</param>
     public void LearnGivenUp(NodeId by, ImmutableArray<NodeId> members)
     {
         if (node.View.Fences(by) || by == NodeId.None) { return; }
@@ -49,10 +49,11 @@ internal sealed class MemberRecovery(NodeCore node)
     }
 
     /// <summary>
-    /// Records that this member was given up, notifies the other members that must stop, and begins to stop.
+    /// Records that this member was declared lost, notifies the other members that must stop, and begins to stop.
     /// </summary>
     /// <param name="by">
-    /// A member of the part of the cluster that continues. This member may have given it up in a separate recovery.
+    /// A member of the part of the cluster that continues. This member may have declared it lost in a separate
+    /// recovery.
     /// </param>
     /// <param name="members">The members that must stop.</param>
     public void Yield(NodeId by, ImmutableArray<NodeId> members)
@@ -61,7 +62,7 @@ internal sealed class MemberRecovery(NodeCore node)
         Record = Record with { By = by };
         _ = TryWrite(Record);
 
-        // The survivors may not reach the other given-up members.
+        // The survivors may not reach the other lost members.
         foreach (NodeId other in members.Where(other => other != node.Config.Node && other != by))
         {
             node.Peers.SendGivenUp(other, members);

@@ -5,7 +5,7 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Encodes recovery surveys and orders: a format byte, and then the fields in the order in which they are written here.
+/// Encodes recovery reports and orders: a format byte, and then the fields in the order in which they are written here.
 /// A list is a count followed by its items. The messages are never stored. Their trailing fields are optional, and
 /// concern only standby members.
 /// </summary>

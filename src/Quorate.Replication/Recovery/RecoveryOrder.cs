@@ -4,12 +4,13 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The recovery planner's instructions to one surviving member. An order may be lost, duplicated or delayed.
+/// The instructions to one surviving member in a forced recovery from quorum loss. In a takeover, only standby members
+/// (non-voters for disaster recovery) survive. An order may be lost, duplicated or delayed.
 /// </summary>
 /// <param name="Member">The survivor.</param>
 public sealed record RecoveryOrder(NodeId Member)
 {
-    /// <summary>The members to record as permanently lost (given up).</summary>
+    /// <summary>The members to record as permanently lost.</summary>
     internal ImmutableArray<NodeId> GiveUp { get; init; } = [];
 
     /// <summary>
@@ -48,7 +49,7 @@ public sealed record RecoveryOrder(NodeId Member)
     /// <summary>The changes of the placement map to propose.</summary>
     internal ImmutableArray<PlacementChange.Reinstate> Reinstate { get; init; } = [];
 
-    /// <summary>The given-up members to remove from the cluster.</summary>
+    /// <summary>The lost members to remove from the cluster.</summary>
     internal ImmutableArray<NodeId> Expel { get; init; } = [];
 
     /// <summary>Reads what <see cref="Encode"/> wrote; null if the bytes are anything else.</summary>

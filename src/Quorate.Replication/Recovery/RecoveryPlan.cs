@@ -54,9 +54,9 @@ public sealed record ShardRecovery(ShardId Shard, string Keyspace)
 }
 
 /// <summary>
-/// The state of a recovery from quorum loss, and its next steps. It is a pure function of the surviving members' status
-/// reports (surveys). The caller collects the surveys, makes a plan, sends its orders, and repeats that until the plan
-/// is done. See Recovery.md.
+/// The state of a recovery from quorum loss, and its next steps. It is a pure function of the surviving members'
+/// recovery reports. The caller collects the reports, makes a plan, sends its orders, and repeats that until the plan
+/// is done. The cluster group is the Raft group that stores the cluster's metadata. See Recovery.md.
 /// </summary>
 public sealed record RecoveryPlan
 {
@@ -96,7 +96,9 @@ public sealed record RecoveryPlan
     /// <summary>The reason why the recovery must not proceed; null if there is none.</summary>
     public string? Objection { get; init; }
 
-    /// <summary>The members that would be given up, although they still answer. They cause an objection.</summary>
+    /// <summary>
+    /// The members that would be declared lost, although they are reachable. They block the recovery.
+    /// </summary>
     public ImmutableArray<NodeId> StillAnswering { get; init; } = [];
 
     /// <summary>What the recovery waits for; null if it is done or has not been confirmed.</summary>
@@ -109,7 +111,7 @@ public sealed record RecoveryPlan
     public bool IsDone { get; init; }
 
     /// <summary>Makes a plan.</summary>
-    /// <param name="surveys">One survey of every member that answers.</param>
+    /// <param name="surveys">One report of every member that answers.</param>
     /// <param name="request">What the operator has confirmed; null for the plan that is shown before that.</param>
     public static RecoveryPlan Make(IReadOnlyCollection<RecoverySurvey> surveys, RecoveryRequest? request = null)
     {

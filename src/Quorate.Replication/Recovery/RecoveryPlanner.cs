@@ -4,9 +4,10 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Computes one <see cref="RecoveryPlan"/> from the surveys (status reports) of the surviving members. The keeper is
-/// the shard that stores the member list and the placement map. A takeover is a recovery in which only standby members
-/// survive. Recovery.md explains the steps.
+/// Computes one <see cref="RecoveryPlan"/> from the reports of the members that survive a quorum loss. The metadata
+/// shard stores the member list and the placement map: it is the cluster group, or the first shard until the records
+/// have moved there. A takeover is a recovery in which only standby members (non-voters for disaster recovery) survive.
+/// Recovery.md explains the steps.
 /// </summary>
 internal sealed class RecoveryPlanner
 {
@@ -19,6 +20,9 @@ internal sealed class RecoveryPlanner
     private readonly TakeoverRules? _region;
     private readonly SortedSet<NodeId> _members;
     private readonly SurvivingShard[] _lostSites;
+
+    // The steps for the next orders: replicas that must stop waiting for lost peers to confirm their earlier votes and
+    // entries, forced elections, and corrections of the map.
     private readonly List<(NodeId Member, ShardId Shard)> _waivers = [];
     private readonly List<(NodeId Member, ForcedElection Election)> _elections = [];
     private readonly List<PlacementChange.Reinstate> _reinstated = [];
@@ -109,8 +113,8 @@ internal sealed class RecoveryPlanner
         givenUp.UnionWith(_request?.GivenUp ?? []);
         IEnumerable<NodeId> answering = _surveys.SelectMany(static survey => survey.Hears).Concat(_survivors);
 
-        // The first plan also objects if a survivor hears any member that was not surveyed. Later plans do not, because
-        // replacement members may be joining by then.
+        // The first plan is also refused if a survivor reaches any member that sent no report. Later plans are not,
+        // because replacement members may be joining by then.
         IEnumerable<NodeId> leftOut = _request is null && !isInterrupted ? answering.Except(_survivors) : [];
         ImmutableArray<NodeId> alive = [.. givenUp.Intersect(answering).Union(leftOut).Except(recorded)];
         plan = plan with { GivenUp = [.. givenUp], StillAnswering = alive };
@@ -146,7 +150,7 @@ internal sealed class RecoveryPlanner
 
     private static string NamesOf(IEnumerable<NodeId> members) => string.Join(", ", members);
 
-    // True if the given-up members have been removed, which is the last step. New members may join from then on, and
+    // True if the lost members have been removed, which is the last step. New members may join from then on, and
     // must not count as lost because they do not answer yet.
     private bool AreConfirmedRemoved() => _request is { GivenUp.IsEmpty: false } && _keeper.Live.Any(replica =>
         replica.Place.Node == Leader && !replica.Places.Any(place => _request.GivenUp.Contains(place.Node)));
@@ -256,8 +260,8 @@ internal sealed class RecoveryPlanner
             : plan with { Orders = [new(Leader) { Expel = expelled }], Waiting = "the given-up members are removed" };
     }
 
-    // The keeper is recovered first. The plan for the other shards depends on the map, which is final only once the
-    // keeper has applied its whole log.
+    // The map shard is recovered first. The plan for the other shards depends on the map, which is final only once
+    // that shard has applied its whole log. Returns what the recovery waits for, or null.
     private string? RecoverKeeper()
     {
         SurvivingShard? cluster = _shards.GetValueOrDefault(ShardId.Cluster);

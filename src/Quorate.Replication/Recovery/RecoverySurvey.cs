@@ -10,7 +10,7 @@ namespace Quorate.Replication;
 /// <param name="Member">The member.</param>
 public sealed record RecoverySurvey(NodeId Member)
 {
-    /// <summary>The peers from which it has recently received frames.</summary>
+    /// <summary>The peers from which it has recently received messages.</summary>
     internal ImmutableArray<NodeId> Hears { get; init; } = [];
 
     /// <summary>The members that it has recorded as permanently lost.</summary>
@@ -49,10 +49,10 @@ public sealed record RecoverySurvey(NodeId Member)
     /// <summary>Reads what <see cref="Encode"/> wrote; null if the bytes are anything else.</summary>
     public static RecoverySurvey? Decode(ReadOnlySpan<byte> bytes) => RecoveryCodec.DecodeSurvey(bytes);
 
-    /// <summary>Encodes the survey for the planner.</summary>
+    /// <summary>Encodes the report for the planner.</summary>
     public byte[] Encode() => RecoveryCodec.Encode(this);
 
-    /// <summary>Returns a copy of the survey with further peers that the member hears.</summary>
+    /// <summary>Returns a copy of the report with further reachable peers.</summary>
     public RecoverySurvey Hearing(IEnumerable<NodeId> peers) => this with { Hears = [.. Hears.Union(peers).Order()] };
 
     internal static RecoverySurvey Of(NodeCore node, ImmutableArray<Replica> replicas, ImmutableArray<NodeId> hears)

@@ -8,7 +8,7 @@ namespace Quorate.Replication;
 internal sealed class ReplicaRecovery(Replica replica, RaftCore raft)
 {
     // The index of the last forced membership change that was applied since the replica was opened, or zero. Invariant:
-    // the replica reports that it is settling until it has applied a later entry.
+    // the replica reports the state Settling until it has applied a later entry.
     private LogIndex _forcedAt;
 
     private ReplicaPlace Self => new(replica.Id, replica.Config.Node);
@@ -17,7 +17,7 @@ internal sealed class ReplicaRecovery(Replica replica, RaftCore raft)
         raft.UnappliedChanges().Any(static next => next.Change.Transition == JointTransition.Forced)
         || (_forcedAt > LogIndex.Zero && _forcedAt == replica.Applied);
 
-    /// <summary>Notes that the replica applies a forced change.</summary>
+    /// <summary>Records that the replica applies a forced membership change.</summary>
     public void NoteForced(LogIndex index) => _forcedAt = index;
 
     /// <summary>Describes this replica for the recovery planner.</summary>

@@ -4,15 +4,15 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Detects a split brain after a forced recovery. It keeps contacting the members that the recovery declared lost (gave
-/// up), and finds out whether this member is one of them. Those members may have removed the survivors, or given them
-/// up in a recovery of their own, and would then never contact them. The host sends the requests and replies, and runs
-/// a round every second.
+/// Detects a split brain after a forced recovery. It keeps contacting the members that the recovery declared lost, and
+/// finds out whether this member was itself declared lost. Those members may have removed the survivors, or declared
+/// them lost in a recovery of their own, and would then never contact them. A side is a set of members that continue
+/// the cluster together. The host sends the requests and replies, and runs a round every second.
 /// </summary>
 /// <remarks>
 /// A member trusts a <see cref="ClusterSide"/> only from an address that it has on record, where TLS authenticates the
 /// responder. An incoming request can only trigger requests from this member. A request is: u8 (0x47) | u8 (1) |
-/// cluster u64 | the given-up member that the sender expects u64, or 0.
+/// cluster u64 | the lost member that the sender expects u64, or 0.
 /// </remarks>
 /// <param name="files">The data directory.</param>
 public sealed class SideWatch(IFileSystem files)
@@ -22,13 +22,15 @@ public sealed class SideWatch(IFileSystem files)
 
     private readonly KnownMembers _known = new(files);
 
-    // For each peer, the number of this side's given-up members that its last reply listed.
+    // For each peer, the number of this side's lost members that its last reply listed.
     private readonly Dictionary<NodeId, int> _compared = [];
     private volatile ClusterSide? _side;
+
+    // Set when a request claims that this member was declared lost. The next round then contacts all known members.
     private volatile bool _isPrompted;
 
     /// <summary>
-    /// Replies to another member's request; null if the bytes are a different kind of request. Any thread.
+    /// Replies to another member's request; null if the bytes are a different kind of request. Thread-safe.
     /// </summary>
     public byte[]? Answer(ReadOnlySpan<byte> question)
     {
@@ -44,8 +46,10 @@ public sealed class SideWatch(IFileSystem files)
     /// <param name="cluster">The cluster.</param>
     /// <param name="self">This member.</param>
     /// <param name="peers">The other members.</param>
-    /// <param name="givenUp">The members that this one has given up.</param>
-    /// <param name="givenUpAt">Returns the Unix time in milliseconds at which it gave up the last of them.</param>
+    /// <param name="givenUp">The members that this one has declared lost.</param>
+    /// <param name="givenUpAt">
+    /// Returns the Unix time in milliseconds at which it declared the last of them lost.
+    /// </param>
     public void Describe(
         ClusterId cluster, NodeId self, IReadOnlyList<KnownMember> peers, ImmutableSortedSet<NodeId> givenUp,
         Func<long> givenUpAt)
@@ -61,7 +65,9 @@ public sealed class SideWatch(IFileSystem files)
         _side = new(cluster, self, members, [.. _known.All.Where(one => givenUp.Contains(one.Id))]);
     }
 
-    /// <summary>Processes a reply. If this member must stop, returns the arguments for <c>NodeCore.Yield</c>.</summary>
+    /// <summary>
+    /// Processes a reply. If this member must stop, returns the member that replied, and all members that must stop.
+    /// </summary>
     public (NodeId By, ImmutableArray<NodeId> Members)? Take(ReadOnlySpan<byte> answer)
     {
         if (_side is not { } side || ClusterSide.Read(answer) is not { } other || other.Cluster != side.Cluster)

@@ -3,9 +3,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Keeps a restarted member from campaigning while a forced recovery may have declared it lost (given it up). A
-/// survivor sends such a member nothing but a notice of that, so any other frame proves that its sender has not given
-/// this member up. See Recovery.md.
+/// Keeps a restarted member from campaigning while a forced recovery may have declared it lost. A survivor sends such a
+/// member nothing but a notice of that, so any other message proves that its sender has not declared this member lost.
+/// See Recovery.md.
 /// </summary>
 internal sealed class StartWait(NodeCore node)
 {

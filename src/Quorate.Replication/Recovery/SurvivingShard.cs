@@ -5,8 +5,8 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Evaluates the surviving replicas of one shard for a recovery: whether they form a quorum, which has the most
-/// up-to-date log (the best one), and which will vote afterwards.
+/// Evaluates the surviving replicas of one shard for a recovery from quorum loss: whether they form a quorum, which has
+/// the most up-to-date log (the best log), and which will vote afterwards.
 /// </summary>
 internal sealed class SurvivingShard
 {
@@ -121,6 +121,7 @@ internal sealed class SurvivingShard
         2 * membership.Voters.Count(counts) > membership.Voters.Length &&
         (!membership.IsJoint || 2 * membership.Outgoing.Count(counts) > membership.Outgoing.Length);
 
+    // True if the log reaches the last entry that the voter is known to have acknowledged.
     private static bool Reaches(ReplicaSurvey log, ReplicaSurvey voter) =>
         Rank(log.Last).CompareTo(Rank(voter.Promised)) >= 0;
 
@@ -129,12 +130,13 @@ internal sealed class SurvivingShard
         _logs.FirstOrDefault(replica => membership.IsVoter(replica.Id)) is { } candidate &&
         IsQuorum(membership, voter => Live.Any(replica => replica.Id == voter && Reaches(candidate, replica)));
 
-    // Perhaps only a learner knows that the last change is committed. No candidate asks a learner, so the best voter
-    // must also be able to win in the membership that it knows.
+    // It may be that only a learner knows that the last change is committed. Candidates request no votes from learners,
+    // so the most up-to-date voter must also be able to win in the membership that it knows.
     private bool CanCampaign(ReplicaSurvey voter) =>
         !voter.Is(ReplicaStates.Interrupted) && voter.Memberships[0].IsVoter(voter.Id)
         && CanElect(voter.Memberships[0]);
 
+    // True if the voter survives, and the best log reaches the last entry that it acknowledged.
     private bool HoldsItsEntries(ReplicaId voter) =>
         Live.Any(replica => replica.Id == voter && Reaches(Best!, replica));
 }

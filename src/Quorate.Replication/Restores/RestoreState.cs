@@ -50,8 +50,10 @@ public sealed record RestoreState(RestoreStage Stage, ulong Id, ulong Source)
     /// <summary>The index of the first Seal command, which follows the last batch of records.</summary>
     internal LogIndex SealedAt { get; init; }
 
+    /// <summary>The revisions and the clock of the dump.</summary>
     internal RestorePoint Point { get; init; }
 
+    /// <summary>True if the shard kept its existing users instead of those in the dump.</summary>
     internal bool KeptUsers { get; init; }
 
     /// <summary>Reads the record of a shard; null if no restore has touched the shard.</summary>

@@ -28,7 +28,8 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
         && Store.Flushed.Index < state.SealedAt;
 
     /// <summary>
-    /// True if the map shows the restore as finished, but this replica has not applied all of it. Any thread.
+    /// True if the cluster's metadata shows the restore as finished, but this replica has not applied all of it. Any
+    /// thread may call this.
     /// </summary>
     public bool IsBehind => _mayLag && LagsBehindMap();
 
@@ -56,7 +57,9 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
     public void OpenMachine() =>
         machine.Open(_state is { IsFilling: true } && !Rules.StaysOpen ? EmptyStore.Instance : Store);
 
-    /// <summary>Notes that the applied state was published, so that a finished restore is visible.</summary>
+    /// <summary>
+    /// Called after the applied state was published to readers, which makes a finished restore visible.
+    /// </summary>
     public void Published()
     {
         if (_state is { IsFilling: false }) { _mayLag = false; }
@@ -121,6 +124,7 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
         return false;
     }
 
+    // True if a restore may begin: the shard is unused, or has an unfinished restore that can be replaced.
     private bool IsFree()
     {
         if (_state is { IsFilling: true }) { return Rules.StaysOpen; }

@@ -2,17 +2,17 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Asks whether the replicas of a shard have applied a given transaction step or log index.</summary>
+/// <summary>A query whether the replicas of a shard have applied a given transaction step or log index.</summary>
 internal readonly record struct FactQuestion(ShardId Shard, ShardFact Fact)
 {
     private static readonly LogIndex Unreachable = new(ulong.MaxValue);
 
     /// <summary>
-    /// True if a replica can confirm it only by completing a ReadIndex round that began after the question arrived.
+    /// True if a replica can confirm it only by completing a ReadIndex round that began after the query arrived.
     /// </summary>
     public bool NeedsRead => Fact.Applied == Unreachable;
 
-    /// <summary>Asks whether the replicas have caught up. The session and the time make the question unique.</summary>
+    /// <summary>Asks whether the replicas have caught up. The session and the time make the query unique.</summary>
     public static FactQuestion CaughtUp(ShardId shard, ulong session, long time) =>
         new(shard, new(Unreachable, Driver: session, Sequence: unchecked((ulong)time)));
 }
@@ -26,9 +26,9 @@ internal enum QuestionStep : byte
 }
 
 /// <summary>
-/// A standby member applies a transaction step only after the steps that it depends on in other shards. This class asks
-/// other standby members about the shards that this one does not hold, and answers their questions. Both sides drop a
-/// question that is not repeated. It runs on the system loop. See Standby.md.
+/// A standby member (a non-voter for disaster recovery) applies a transaction step only after the steps that it depends
+/// on in other shards. This class queries other standby members about the shards that this one does not host, and
+/// replies to their queries. Both sides drop a query that is not repeated. It runs on the system loop. See Standby.md.
 /// </summary>
 internal sealed class RegionQuestions(NodeCore node)
 {
@@ -40,11 +40,11 @@ internal sealed class RegionQuestions(NodeCore node)
 
     private long Timeout => (long)node.Config.Raft.ElectionTicks * node.Config.TickMilliseconds;
 
-    /// <summary>Sends or repeats a question.</summary>
+    /// <summary>Sends or repeats a query.</summary>
     /// <param name="asker">
     /// The shard whose <see cref="StandbyGate"/> needs the answer; default if <see cref="StandbyWatch"/> does.
     /// </param>
-    /// <param name="question">The question.</param>
+    /// <param name="question">The query.</param>
     public void Ask(ShardId asker, FactQuestion question)
     {
         if (!_sent.TryGetValue(question, out Sent? sent)) { _sent[question] = sent = new(); }
@@ -63,7 +63,7 @@ internal sealed class RegionQuestions(NodeCore node)
     /// <summary>The highest applied index at which a replica answered that it had not applied the step yet.</summary>
     public LogIndex DeniedAt(FactQuestion question) => _sent.GetValueOrDefault(question)?.DeniedAt ?? LogIndex.Zero;
 
-    /// <summary>Handles a question or an answer.</summary>
+    /// <summary>Handles a query or an answer.</summary>
     public void Receive(NodeId from, QuestionStep step, FactQuestion question, LogIndex applied)
     {
         if (step == QuestionStep.Asked)
@@ -86,7 +86,7 @@ internal sealed class RegionQuestions(NodeCore node)
         }
     }
 
-    /// <summary>Answers the waiting questions again, because a replica has applied more entries.</summary>
+    /// <summary>Answers the waiting queries again, because a replica has applied more entries.</summary>
     public void Answer()
     {
         foreach (((NodeId from, FactQuestion question), Received received) in _received)
@@ -96,7 +96,7 @@ internal sealed class RegionQuestions(NodeCore node)
     }
 
     /// <summary>
-    /// Drops expired questions, and starts a ReadIndex round for each shard with a question that has waited too long.
+    /// Drops expired queries, and starts a ReadIndex round for each shard with a query that has waited too long.
     /// </summary>
     public void Tick()
     {

@@ -3,19 +3,19 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Tracks what one <see cref="StandbyGate"/> has asked other standby members: whether their replicas have applied the
-/// transaction steps that its entries depend on. As an <see cref="IOtherShards"/>, it answers true and only collects
-/// the questions, so that many entries share one round trip.
+/// Tracks the queries that one <see cref="StandbyGate"/> has sent to other standby members: whether their replicas have
+/// applied the transaction steps that its entries depend on. As an <see cref="IOtherShards"/>, it reports every
+/// dependency as met and only collects the queries, so that many entries share one round trip.
 /// </summary>
 internal sealed class RemoteFacts(ShardLoop loop, Replica replica) : IOtherShards
 {
     private readonly Dictionary<FactQuestion, (LogIndex NeededBy, bool IsConfirmed)> _known = [];
     private readonly List<FactQuestion> _unsent = [];
 
-    /// <summary>The entry whose questions are being collected.</summary>
+    /// <summary>The entry whose queries are being collected.</summary>
     public LogIndex Entry { get; set; }
 
-    /// <summary>True if questions about the shard go to other members, instead of to a local replica.</summary>
+    /// <summary>True if queries about the shard go to other members, instead of to a local replica.</summary>
     public bool Covers(ShardId shard) => loop.Map.Placements is { DistributesStandby: true } && shard != replica.Shard
         && (loop.View.IsSealing || loop.Peek(shard) is not { Gate.HasData: true });
 
@@ -38,14 +38,14 @@ internal sealed class RemoteFacts(ShardLoop loop, Replica replica) : IOtherShard
         return true;
     }
 
-    /// <summary>Sends the collected questions.</summary>
+    /// <summary>Sends the collected queries.</summary>
     public void Send()
     {
         if (_unsent.Count > 0) { loop.AskRegion(replica.Shard, [.. _unsent]); }
         _unsent.Clear();
     }
 
-    /// <summary>Drops the questions of applied entries, and resends the unanswered ones.</summary>
+    /// <summary>Drops the queries of applied entries, and resends the unanswered ones.</summary>
     public void Repeat()
     {
         foreach ((FactQuestion question, (LogIndex neededBy, bool isConfirmed)) in _known)

@@ -34,11 +34,13 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     private (LogIndex Through, long Since) _offered; // Snapshots up to this index were offered by that time.
     private bool _isSaving;
 
-    /// <summary>True if the gate holds entries back.</summary>
+    /// <summary>
+    /// True if the gate checks entries: the member is an unsealed standby, and this replica has no vote.
+    /// </summary>
     public bool IsOn => loop.View.Standby is StandbyState.CatchingUp or StandbyState.Consistent && !replica.IsVoter;
 
     /// <summary>
-    /// True if the replica has an applied state, so that it can answer other shards' dependency checks. Any thread.
+    /// True if the replica has an applied state, so that it can answer other shards' dependency checks. Thread-safe.
     /// </summary>
     public bool HasData => replica is { IsBlank: false, IsTombstoned: false, KnowsNoMembers: false };
 
@@ -59,14 +61,16 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
 
     /// <summary>
     /// Delays entries until the chunks (object data files) that they refer to have arrived; null unless the shard is an
-    /// object index. Any thread.
+    /// object index. Thread-safe.
     /// </summary>
     public ChunkGate? Chunks { get; private set; } = ChunkGateOf(replica);
 
-    /// <summary>True if <see cref="Chunks"/> is in use. Any thread.</summary>
+    /// <summary>True if <see cref="Chunks"/> is in use. Thread-safe.</summary>
     public bool AwaitsChunks => Chunks is not null && IsOn && loop.Level >= FeatureLevel.StandbyChunks;
 
-    /// <summary>True if the next entry waits, and nothing has happened since that was decided.</summary>
+    /// <summary>
+    /// True if the next entry is blocked. It is not checked again until <see cref="Reopen"/> is called.
+    /// </summary>
     public bool IsClosed { get; private set; }
 
     /// <summary>True if the replica must accept no more entries. The leader repeats them or sends a snapshot.</summary>
@@ -126,7 +130,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         _queuedBytes += entry.Payload.Length;
     }
 
-    /// <summary>True if the replica may apply its next entry. Otherwise the gate closes.</summary>
+    /// <summary>True if the replica may apply its next entry. Otherwise the gate is blocked.</summary>
     public bool Admits(in LogEntry entry)
     {
         if (entry.Index <= _admitted) { return true; }
@@ -266,7 +270,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     }
 
     /// <summary>
-    /// True if this replica's published state includes the given index and transaction step. Any thread.
+    /// True if this replica's published state includes the given index and transaction step. Thread-safe.
     /// </summary>
     public bool Has(ShardFact fact, out LogIndex applied)
     {

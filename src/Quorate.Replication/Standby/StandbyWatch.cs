@@ -21,12 +21,18 @@ internal sealed class StandbyWatch(NodeCore node)
 
     private readonly SortedSet<ShardId> _waiting = [];
 
-    // The catch-up questions that other members have confirmed during the current verification.
+    // The catch-up queries that other members have confirmed during the current verification.
     private readonly HashSet<FactQuestion> _confirmed = [];
+
+    // The generation hashes of the verified replicas. A replica's generation changes when it installs a snapshot.
     private HashSet<string> _verified = [];
     private HashSet<ShardId> _empty = []; // The shards whose replicas had no data at the last report.
     private (ShardMap Map, StandbyLayout Layout)? _layout;
+
+    // For each shard, the last time at which its replica was known to be caught up, and its applied index.
     private SortedDictionary<ShardId, (long FreshAt, LogIndex Applied)> _shards = [];
+
+    // The hash of the engine generations that is being verified, and the time at which the verification began.
     private (ulong Generations, long? Since) _verifying;
     private StandbyFile _file;
     private long _freshAt = Never;
@@ -73,7 +79,7 @@ internal sealed class StandbyWatch(NodeCore node)
     /// <summary>Reads the member's file, before its replicas open.</summary>
     public void Open() => Adopt(StandbyFile.Read(node.Files));
 
-    /// <summary>Enrolls or checks the member, twice per election timeout.</summary>
+    /// <summary>Registers or checks the member, twice per election timeout.</summary>
     public void Tick()
     {
         if (node.IsStopping || node.Now % Math.Max(1, node.Config.Raft.ElectionTicks / 2) != 0) { return; }
@@ -85,7 +91,7 @@ internal sealed class StandbyWatch(NodeCore node)
     /// <summary>Records that a replica's <see cref="StandbyGate"/> waits for another shard.</summary>
     public void Await(ShardId shard) => _waiting.Add(shard);
 
-    /// <summary>Retries the waiting gates and questions, because a replica has applied more entries.</summary>
+    /// <summary>Retries the waiting gates and queries, because a replica has applied more entries.</summary>
     public void ReopenGates()
     {
         Questions.Answer();
@@ -134,7 +140,9 @@ internal sealed class StandbyWatch(NodeCore node)
     /// <summary>Records that enough other members have caught up with a shard.</summary>
     public void Confirm(FactQuestion question) => _confirmed.Add(question);
 
-    /// <summary>Advances the timestamp in a replica's survey to the last time at which it was caught up.</summary>
+    /// <summary>
+    /// Advances the timestamp in a replica's recovery report to the last time at which it was caught up.
+    /// </summary>
     public ReplicaSurvey WithFreshness(ReplicaSurvey replica)
     {
         if (!_shards.TryGetValue(replica.Shard, out var known) || known.FreshAt == Never) { return replica; }

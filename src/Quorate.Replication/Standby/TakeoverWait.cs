@@ -23,7 +23,7 @@ internal sealed class TakeoverWait(NodeCore node)
     /// <summary>Ends the wait, because a running full member or the operator has ruled out a takeover.</summary>
     public void Clear() => _isCleared = true;
 
-    /// <summary>Asks all members, including those that have answered, because old answers prove nothing.</summary>
+    /// <summary>Queries all members, including those that have replied, because old replies prove nothing.</summary>
     public void Ask()
     {
         foreach (Placement member in node.Map.Members.Where(member => member.Node != node.Config.Node))
@@ -40,7 +40,7 @@ internal sealed class TakeoverWait(NodeCore node)
         if (CanRuleOutTakeover) { PeerFrame.AddClearance(node.FrameTo(member), isRequest: false); }
     }
 
-    /// <summary>Notes a change of the standby members in a map that is about to be published.</summary>
+    /// <summary>Records a change of the standby members in a map that is about to be published.</summary>
     public void MapChanges(ShardMap map)
     {
         if (ReferenceEquals(map.Placements?.Traits, node.Map.Placements?.Traits)) { return; }
