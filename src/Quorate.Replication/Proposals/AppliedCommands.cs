@@ -5,14 +5,14 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Deduplicates commands (Raft thesis, section 6.3). It knows the commands that recent entries have applied, and their
-/// short replies. Each entry leaves an <see cref="AppliedRecord"/> in the store, from which the in-memory table is
-/// rebuilt.
+/// Deduplicates commands (Raft thesis, section 6.3). A command is identified by its session (one run of the node that
+/// admitted it) and a sequence number. Each applied entry leaves an <see cref="AppliedRecord"/> in the store, with its
+/// commands and their short replies. The in-memory table is rebuilt from these records.
 /// </summary>
 /// <param name="window">The number of entries for which a duplicate is detected.</param>
 internal sealed class AppliedCommands(int window)
 {
-    private const int ExcessDivisor = 8; // Old records are deleted when they exceed this fraction of the window.
+    private const int ExcessDivisor = 8; // Old records are deleted in batches of this part of the window.
 
     private readonly SessionTable _sessions = new();
     private readonly ByteWriter _record = new();
@@ -46,7 +46,8 @@ internal sealed class AppliedCommands(int window)
     public bool Contains(ulong session, ulong sequence) => _sessions.Contains(session, sequence);
 
     /// <summary>
-    /// True if the entry is beyond the window, so that an earlier copy of its command may be forgotten.
+    /// True if the entry comes more than the window after <paramref name="firstIndex"/>, the commit index at which the
+    /// command was admitted. The record of an earlier application may then have been deleted.
     /// </summary>
     public bool IsTooOld(LogIndex firstIndex, LogIndex entry) => entry.Value > firstIndex.Value + (ulong)window;
 
@@ -73,7 +74,7 @@ internal sealed class AppliedCommands(int window)
         }
     }
 
-    /// <summary>Begins the record of an entry.</summary>
+    /// <summary>Begins the record of an entry with this timestamp.</summary>
     public void BeginRecord(HybridTime stamp)
     {
         _record.Clear();
@@ -82,7 +83,10 @@ internal sealed class AppliedCommands(int window)
         _recordCount = 0;
     }
 
-    /// <summary>Records a command that the entry has applied.</summary>
+    /// <summary>
+    /// Records a command that the entry has applied. A short reply is stored too, unless it is empty and no request on
+    /// this node waits for it (<paramref name="isAwaited"/>).
+    /// </summary>
     public void Add(ulong session, ulong sequence, LogIndex index, ReadOnlySpan<byte> reply, bool isAwaited)
     {
         _sessions.Add(session, sequence, index);

@@ -3,7 +3,7 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Reads the record of an applied entry, which is stored under <see cref="HostRecords.AppliedKey"/>.
+/// Reads the deduplication record of an applied entry, which is stored under <see cref="HostRecords.AppliedKey"/>.
 /// Layout: stamp u64 | count u32 | commands | shard clock varint, which earlier versions omit.
 /// A command: session u64 | sequence varint | reply length + 1 varint, or 0 if the reply was not kept | reply.
 /// </summary>

@@ -4,7 +4,9 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Admission control for the commands of clients and of other members. When flushes and compactions fall behind,
-/// commands are refused here, so that memtables and level 0 stay bounded. Committed entries are always applied.
+/// commands are refused here, so that memtables and level 0 stay bounded. Committed entries are always applied. An
+/// ordered command, which must follow the earlier ones of its connection, is held back instead if possible. A host
+/// command is an internal command that the replication layer applies instead of the state machine.
 /// </summary>
 internal sealed class CommandAdmission
 {
@@ -32,8 +34,9 @@ internal sealed class CommandAdmission
     public bool IsIdle => _held.IsEmpty;
 
     /// <summary>
-    /// True if even commands that extend a deadline are refused, so that the shard's clock must stop. The size of the
-    /// next command is ignored, because the clock cannot know it. No large command extends a deadline.
+    /// True if the queues are so full that even lease renewals and other commands that extend a deadline are refused.
+    /// The shard's clock must then stop, or leases would expire that clients tried to renew. Large commands are not
+    /// counted, because none of them extends a deadline.
     /// </summary>
     public bool HasNoRoom =>
         _proposals.Bytes - _proposals.LargeBytes > Config.MaxWaitingBytes ||
@@ -44,7 +47,8 @@ internal sealed class CommandAdmission
     private bool LacksSpace =>
         _loop.View.DiskNearlyFull && !(_replica.Shard == ShardId.First && Config.HasSpaceForDefault());
 
-    // On a full disk the engine may stay behind until a deletion frees space, so only memory limits deletions.
+    // On a full disk the engine may stay behind until a deletion frees space, so commands that free space are limited
+    // by memtable memory, not by write pressure.
     private bool MayDelete =>
         _replica.Engine.UnflushedBytes < (Config.Engine.MaxWaitingMemTables + 2L) * Config.Engine.MemTableBytes;
 
@@ -79,7 +83,7 @@ internal sealed class CommandAdmission
         }
     }
 
-    /// <summary>Admits or refuses forwarded commands, of which some are ordered.</summary>
+    /// <summary>Admits or refuses a batch of forwarded commands that includes ordered ones.</summary>
     public void Forwarded(NodeId origin, ForwardHeader header, List<QueuedCommand> commands)
     {
         _queue.DropGivenUp(header.Session, header.GivenUp);
@@ -105,7 +109,7 @@ internal sealed class CommandAdmission
     /// <summary>Admits the held requests for which there is room, and refuses those past their deadline.</summary>
     public void ReleaseHeld() => _held.Release(_replica.RequestTick);
 
-    /// <summary>Admits all held requests, so that a replica that closes treats them like its other ones.</summary>
+    /// <summary>Admits all held requests, so that closing the replica completes them with the pending ones.</summary>
     public void AdmitAllHeld() => _held.AdmitAll();
 
     private RequestOutcome? Refusal(ProposeRequest request) => Refusal(
@@ -128,8 +132,8 @@ internal sealed class CommandAdmission
         return isTaken ? null : RequestOutcome.TooBusy;
     }
 
-    // While writes are throttled, a quarter of a second's worth of small commands may wait, and a second's worth of
-    // large ones. Further commands would only wait for their deadline.
+    // While writes are throttled, the queues may hold what can be written in 250 ms (small commands) or 1 s (large
+    // ones). Further commands would only time out in the queue.
     private bool IsTooMuch(long waiting, long large, int more, int command)
     {
         if (waiting + more > Config.MaxWaitingBytes) { return true; }

@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Applies the commands of one entry, each at most once, and gives their replies to the requests that wait for them.
-/// It may stop between two commands or within a long one, and continue in a later turn.
+/// Applies the commands of one entry, each at most once, and passes their replies to the requests that wait for them.
+/// To keep the event loop responsive, it may stop between two commands when the time budget of the loop's turn (one
+/// iteration) is spent, or between the steps of a long command. It then continues in a later turn.
 /// </summary>
 internal sealed class EntryApplier(
     Replica replica, IStateMachine machine, ReplicaClock clock, CommandSteps steps, LeaderQueue queue,
@@ -15,10 +16,13 @@ internal sealed class EntryApplier(
 
     private readonly ByteWriter _reply = new();
 
-    // Invariant: at most one of _deferred and _pausedAfter is set, and it refers to the entry at _steppedAt.
+    // Invariant: at most one of _deferredCommand and _pausedAfter is set, and it refers to the entry at
+    // _interruptedIndex.
     private LogIndex _steppedAt; // The last entry that was interrupted. Its elapsed time is counted only once.
     private (int Number, bool IsAwaited) _deferred; // The command that runs in steps, counted from 1 in its entry.
     private int _pausedAfter; // The commands of the current entry that were applied when the turn's time ran out.
+
+    // The size of the replies that the current entry has produced so far.
     private long _entryReplyBytes;
 
     /// <summary>True if the turn's time has run out between two commands of an entry.</summary>
@@ -91,7 +95,9 @@ internal sealed class EntryApplier(
                 continue;
             }
 
-            // The entry's timer must not overtake a command that moves a deadline.
+            // Once the entry's replies are too large, every replica skips its remaining commands, and their members
+            // resend them. Commands that extend a deadline still run, or the entry's timer could expire a renewed
+            // lease.
             if (_entryReplyBytes > MaxEntryReplyBytes && !HostCommand.Is(command) &&
                 (machine.Transactions?.UrgencyOf(command) ?? machine.UrgencyOf(command))
                     != CommandUrgency.MovesDeadline)
@@ -127,12 +133,13 @@ internal sealed class EntryApplier(
         applied.EndRecord(replica.Engine, entry.Index, clock.Applied);
     }
 
-    /// <summary>Forgets a half-applied entry.</summary>
+    /// <summary>Discards the position within a partly applied entry.</summary>
     public void Abandon() => (_deferred, _pausedAfter) = (default, 0);
 
     /// <summary>Releases the buffer if it is larger than the given size.</summary>
     public void Rest(int keptBytes) => _reply.Clear(keptBytes);
 
+    // Returns false if the command needs further steps.
     private bool ApplyCommand(
         in LogEntry entry, HybridTime stamp, ReadOnlySpan<byte> command, int level, int maxKeysPerStep, bool isAwaited)
     {

@@ -1,7 +1,8 @@
 namespace Quorate.Replication;
 
 /// <summary>
-/// Ordered requests for which a busy replica has no room yet. They wait here instead of being refused, because the
+/// Ordered requests that a busy replica cannot admit yet. A <see cref="CommandOrder"/> stands for one connection, whose
+/// commands must be applied in the order in which they were sent. They wait here instead of being refused, because the
 /// client would retry a refused request behind those that it has sent in the meantime.
 /// </summary>
 /// <param name="refusal">Returns the reason why the replica cannot admit a request now, or null.</param>
@@ -16,7 +17,7 @@ internal sealed class HeldRequests(Func<ProposeRequest, RequestOutcome?> refusal
     /// <summary>True if no request waits.</summary>
     public bool IsEmpty => _orders.Count == 0;
 
-    /// <summary>Lets a request wait until its deadline, behind the others of its order.</summary>
+    /// <summary>Queues a request behind the others of its connection, at most until its deadline.</summary>
     public void Add(CommandOrder order, ProposeRequest request)
     {
         if (order.Held.Count == 0) { _orders.Enqueue(order); }
@@ -38,7 +39,7 @@ internal sealed class HeldRequests(Func<ProposeRequest, RequestOutcome?> refusal
         if (_orders.Count > 1) { _orders.Enqueue(_orders.Dequeue()); }
     }
 
-    /// <summary>Admits all requests, so that a replica that closes treats them like its other ones.</summary>
+    /// <summary>Admits all requests, so that closing the replica completes them with the pending ones.</summary>
     public void AdmitAll()
     {
         while (_orders.TryDequeue(out CommandOrder? order))

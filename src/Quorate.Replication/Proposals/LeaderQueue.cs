@@ -6,7 +6,9 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The commands that wait at the leader to be appended, both its own and forwarded ones. The queue packs them into
-/// entries, small commands before large ones. Membership commands wait separately until they are validated.
+/// entries, small commands before large ones. Membership commands wait separately until they are validated. The
+/// <see cref="OrderGate"/> keeps the commands of each connection in order. A timer is a field of an entry that makes
+/// the state machine expire what is due, such as leases.
 /// </summary>
 /// <remarks>
 /// While a backup pauses writes, the paused commands join the queue of large commands, and that queue waits. The rules
@@ -26,9 +28,9 @@ internal sealed class LeaderQueue(
     private readonly List<(NodeId Origin, ulong Sequence)> _refused = [];
     private readonly ByteWriter _head = new(); // The header of an entry or of one command.
 
-    // A refused membership change enters the log as an ordinary command. Until it is applied here, a duplicate is not
-    // detected, and must not be validated with another result. It is first in the queue, then in the entry at this
-    // index.
+    // A membership change that fails validation (a refusal) enters the log as an ordinary command. Until that is
+    // applied, a retry of the change is not recognized as a duplicate, so it must not be validated again, possibly with
+    // another result. These fields track the refusal: first in the queue, then in the log.
     private bool _isRefusalQueued;
     private LogIndex _refusedAt;
 
@@ -52,7 +54,7 @@ internal sealed class LeaderQueue(
 
     private bool IsPaused => machine.Transactions is { WritesPausedUntil: > 0 and var until } && clock.Estimate < until;
 
-    /// <summary>Forgets the refusal of an earlier term.</summary>
+    /// <summary>Clears the refused membership change of an earlier term.</summary>
     public void BeginTerm() => (_isRefusalQueued, _refusedAt) = (false, LogIndex.Zero);
 
     /// <summary>Queues the commands of this node's own requests.</summary>
@@ -103,7 +105,7 @@ internal sealed class LeaderQueue(
         if (_small.Concat(_large).Any(queued => order.IsGivenUp(queued.Command))) { GiveBack(); }
     }
 
-    /// <summary>Forgets the place of a command whose entry is being applied.</summary>
+    /// <summary>Stops tracking the location of a command whose entry is being applied.</summary>
     public void Applying(ulong session, ulong sequence) => order.Forget(session, sequence);
 
     /// <summary>Returns the oldest membership command, or null.</summary>
@@ -127,7 +129,9 @@ internal sealed class LeaderQueue(
         _isRefusalQueued = true;
     }
 
-    /// <summary>Appends as many entries to the log as Raft, the throttle and the keyspace's window allow.</summary>
+    /// <summary>
+    /// Appends as many entries to the log as Raft, the throttle and the keyspace's limit on uncommitted bytes allow.
+    /// </summary>
     public void Propose()
     {
         CheckSizes();
@@ -135,7 +139,8 @@ internal sealed class LeaderQueue(
         long share = loop.Windows.ShareOf(replica, Bytes + raft.UncommittedBytes);
         bool hasRoom = raft.UncommittedBytes < share;
 
-        // A timer, a refusal and a pause each wait until the small commands are in the log, so those ignore the window.
+        // A timer, a refusal and a pause each wait until the small commands are in the log, so in those cases the small
+        // commands ignore the limit.
         bool mustDrain = clock.WantsEntry || _isRefusalQueued || IsPaused;
         if (!(hasRoom || mustDrain) || !ProposeFrom(_small, mustDrain ? long.MaxValue : share)) { return; }
         if (hasRoom && _large.Count > 0 && !IsPaused) { ProposeFrom(_large, share); }
@@ -222,8 +227,8 @@ internal sealed class LeaderQueue(
             if (isLarge && count == 0) { return true; } // The predecessor of the first command is throttled.
             HybridTime stamp = clock.NextStamp(loop.StampMilliseconds, loop.View.Clock.IsConfirmed);
 
-            // The commands that wait here came before the timer, so the timer must not overtake them into an earlier
-            // entry. No large command moves a deadline.
+            // A queued command may extend a deadline, so the timer goes only into the entry that empties the small
+            // queue. No large command extends a deadline.
             bool isLast = !isLarge && count == queue.Count;
             ReadOnlyMemory<byte> entry = WriteEntry(queue, count, stamp, withTimer: isLast);
             ProposeOutcome outcome = raft.Propose(entry, out LogPosition position);
@@ -312,8 +317,8 @@ internal sealed class LeaderQueue(
         return room[bytes.Length..];
     }
 
-    // A forwarded command has the member that sent it. A local one has the request whose buffer it uses. The command's
-    // identity cannot find that request, because a command that was taken over from another member and arrives again
-    // replaces it under the same identity.
+    // Origin is the sender of a forwarded command. Request is the owner of a local command's buffer. It cannot be
+    // looked up by session and sequence number, because a command that another member hands over twice replaces its
+    // first request under the same identity.
     private readonly record struct Item(QueuedCommand Command, NodeId Origin, ProposeRequest? Request);
 }

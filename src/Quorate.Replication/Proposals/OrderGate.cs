@@ -14,8 +14,9 @@ internal enum CommandPlace
 }
 
 /// <summary>
-/// Enforces the order of commands at the leader. An ordered command enters the log only after its predecessor, and
-/// never after it has timed out at its member. Order.md explains why that suffices.
+/// Enforces the order of each connection's commands at the leader. An ordered command names its predecessor by its
+/// sequence number within the session (one run of the member that admitted both). It enters the log only after that
+/// predecessor, and not once its member has reported it as timed out (expired). See Order.md.
 /// </summary>
 /// <param name="applied">The commands that were applied.</param>
 internal sealed class OrderGate(AppliedCommands applied)
@@ -35,7 +36,7 @@ internal sealed class OrderGate(AppliedCommands applied)
     public bool Has(in QueuedCommand command) =>
         command.After is not null && _places.ContainsKey((command.Session, command.Sequence));
 
-    /// <summary>True if the command has a predecessor that is in this place.</summary>
+    /// <summary>True if the command has a predecessor that is at this location.</summary>
     public bool Follows(in QueuedCommand command, CommandPlace place) =>
         command.After is > 0 and var after
         && _places.TryGetValue((command.Session, after), out CommandPlace found) && found == place;
@@ -46,13 +47,13 @@ internal sealed class OrderGate(AppliedCommands applied)
         if (command.After is not null) { _places[(command.Session, command.Sequence)] = place; }
     }
 
-    /// <summary>Forgets a command whose entry is being applied.</summary>
+    /// <summary>Stops tracking a command whose entry is being applied.</summary>
     public void Forget(ulong session, ulong sequence)
     {
         if (_places.Count > 0) { _places.Remove((session, sequence)); }
     }
 
-    /// <summary>Forgets all places: the queues were emptied, and another leader may overwrite the log.</summary>
+    /// <summary>Clears all locations: the queues were emptied, and another leader may overwrite the log.</summary>
     public void ForgetPlaces() => _places.Clear();
 
     /// <summary>Records that a member's ordered commands up to a sequence number have timed out there.</summary>

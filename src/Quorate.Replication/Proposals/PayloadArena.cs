@@ -18,8 +18,10 @@ internal sealed class PayloadArena(PayloadPool spare, int chunkBytes)
     // returns to the pool only when the log has dropped that index.
     private readonly Queue<(byte[] Chunk, LogIndex Last)> _full = [];
     private byte[] _chunk = [];
-    private byte[]? _large; // The chunk of a large payload between Place and Keep.
-    private int _used; // The kept bytes of _chunk. Invariant: it is at most the length of _chunk.
+    private byte[]? _large; // The chunk of a large payload between Allocate and Commit.
+    private int _used; // The committed bytes of _chunk. Invariant: it is at most the length of _chunk.
+
+    // The size of the last allocation in _chunk, until it is committed.
     private int _placed;
     private LogIndex _last;
 
@@ -103,12 +105,12 @@ internal sealed class PayloadArena(PayloadPool spare, int chunkBytes)
 }
 
 /// <summary>
-/// A loop's pool of payload chunks. A flush frees many chunks at once, and the logs soon need them again.
+/// An event loop's pool of payload chunks. A flush frees many chunks at once, and the logs soon need them again.
 /// </summary>
 /// <param name="overwrites">See <see cref="NodeConfig.OverwritesFreedPayloads"/>.</param>
 internal sealed class PayloadPool(bool overwrites)
 {
-    private const byte Poison = 0xDD; // Poison, so that a late reader finds no valid payload.
+    private const byte Poison = 0xDD; // Fills freed chunks, so that a use after free finds no valid payload.
 
     private readonly List<byte[]> _chunks = []; // The oldest comes first.
     private int _stale; // The number of chunks that have been in the pool since the last trim.

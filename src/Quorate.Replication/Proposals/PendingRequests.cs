@@ -19,7 +19,10 @@ internal sealed class PendingRequests
     /// <summary>The size of the pending commands that are large.</summary>
     public long LargeBytes { get; private set; }
 
-    /// <summary>No ordered request up to this number waits any more, and the leader must drop late copies.</summary>
+    /// <summary>
+    /// The sequence number up to which no ordered request (one that must follow the earlier commands of its connection)
+    /// is pending any more. It rises when such a request times out, and the leader must then drop late duplicates.
+    /// </summary>
     public ulong GivenUp { get; set; }
 
     /// <summary>Continues after the sequence numbers of another buffer. No request may be pending.</summary>

@@ -10,8 +10,10 @@ namespace Quorate.Replication;
 /// numbers the commands, forwards them to the leader, and sends them again when they may be lost.
 /// </summary>
 /// <remarks>
-/// A guest is a command that another member admitted before its replica left. It waits here like the others, but keeps
-/// its first identity in the log, so it takes effect once even if an earlier copy has reached the log.
+/// A command's identity is its session (one run of the node that admitted it) and its sequence number. An adopted
+/// command is one that another member admitted and then handed over, because its replica was removed. It waits here
+/// like the others, but keeps its original identity, so it takes effect once even if it is already in the log. An
+/// ordered command must follow the earlier ones of its connection.
 /// </remarks>
 internal sealed class ProposalQueue
 {
@@ -52,7 +54,7 @@ internal sealed class ProposalQueue
     /// <summary>Continues the sequence numbers of an earlier replica. No request may wait yet.</summary>
     public void ContinueAfter(PendingRequests earlier) => _pending.ContinueAfter(earlier);
 
-    /// <summary>Takes a request that was admitted.</summary>
+    /// <summary>Adds an admitted request, and queues it for sending.</summary>
     public void Add(ProposeRequest request)
     {
         // After a start the applied index may be far behind, and would make the command too old at once.
@@ -67,7 +69,7 @@ internal sealed class ProposalQueue
         _replica.MarkDirty();
     }
 
-    /// <summary>The waiting request of a command as the log names it, or null.</summary>
+    /// <summary>The pending request of the command with this identity, or null.</summary>
     public ProposeRequest? Find(ulong session, ulong sequence) =>
         (session == _loop.Session ? _pending.Find(sequence) : null) ??
         (_guests.Count == 0 ? null : _guests.GetValueOrDefault((session, sequence)));
@@ -84,7 +86,7 @@ internal sealed class ProposalQueue
             After = request.Order is null ? null : request.After,
         };
 
-    /// <summary>Forwards about one entry's worth of commands to the leader. Without a leader they wait.</summary>
+    /// <summary>Forwards about one full entry of commands to the leader. Without a leader they wait.</summary>
     public void ForwardUnsent()
     {
         NodeId leader = _replica.PlaceOf(_raft.Leader);
@@ -207,7 +209,7 @@ internal sealed class ProposalQueue
     }
 
     /// <summary>Ends all requests, because the replica closes.</summary>
-    /// <param name="continues">True if the shard lives on, so that other members can take the commands over.</param>
+    /// <param name="continues">True if the shard still exists, so that other members can adopt the commands.</param>
     public void Close(bool continues)
     {
         while (_pending.Oldest is { } request)
@@ -225,7 +227,7 @@ internal sealed class ProposalQueue
         }
     }
 
-    // A guest may reach the same member twice if the answer was lost. The sender has then given up the first request.
+    // A command may be handed over twice if the reply was lost. Its sender no longer waits for the first request.
     private void AddGuest(in CommandIdentity identity, ProposeRequest request)
     {
         Probes.Guest.Hit();

@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The replies of applied commands. They wait until their effects are published. In the cluster group, they also wait
-/// until the first shard has applied the same membership change (<see cref="Replica.HoldsReplies"/>).
+/// The replies of applied commands. They wait until their effects are published, that is, visible to readers. In the
+/// cluster group (the Raft group that stores the cluster's membership), a reply is then held until the default
+/// keyspace's shard, the first shard, has applied the same membership change (<see cref="Replica.HoldsReplies"/>).
 /// </summary>
 internal sealed class ReplyQueue(Replica replica)
 {
@@ -64,7 +65,7 @@ internal sealed class ReplyQueue(Replica replica)
         }
     }
 
-    /// <summary>Sends the held replies once the first shard has followed, or at their deadlines.</summary>
+    /// <summary>Sends the held replies once the first shard has applied the change, or at their deadlines.</summary>
     public void Tick()
     {
         if (_held.Count > 0) { ReleaseHeld(); }

@@ -3,8 +3,10 @@ using System.Diagnostics.CodeAnalysis;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The pending requests that must be sent to the leader, for the first time or again. An ordered request is sent after
-/// its predecessor, and again whenever its predecessor is.
+/// The pending requests that must be sent to the leader, for the first time or again. An ordered request has a
+/// predecessor, the previous command of its connection. It is sent after that predecessor, and again whenever the
+/// predecessor is. A request that must wait for its predecessor is parked: it leaves the queue, and returns when the
+/// predecessor is sent or removed.
 /// </summary>
 /// <param name="pending">All requests that wait for their command to be applied.</param>
 internal sealed class UnsentRequests(PendingRequests pending)
@@ -31,7 +33,7 @@ internal sealed class UnsentRequests(PendingRequests pending)
         _queue.Enqueue(request);
     }
 
-    /// <summary>Takes the next request that may be sent now, and marks it as sent.</summary>
+    /// <summary>Dequeues the next request that may be sent now, and marks it as sent.</summary>
     /// <param name="leaderKeepsOrder">False: an ordered request waits until its predecessor is applied.</param>
     /// <param name="request">The request.</param>
     public bool TryTake(bool leaderKeepsOrder, [NotNullWhen(true)] out ProposeRequest? request)
@@ -63,6 +65,7 @@ internal sealed class UnsentRequests(PendingRequests pending)
         if (pending.Find(request.Successor) is { IsParked: true } successor) { Add(successor); }
     }
 
+    // Returns true if the request may be sent now. It is rejected if its predecessor failed and it was never sent.
     private bool MayFollow(ProposeRequest request, bool leaderKeepsOrder)
     {
         if (PredecessorOf(request) is { } predecessor)

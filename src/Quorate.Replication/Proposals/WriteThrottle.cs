@@ -2,8 +2,9 @@ namespace Quorate.Replication;
 
 /// <summary>Limits the bytes that a leader proposes in each tick while flushes and compactions are behind.</summary>
 /// <remarks>
-/// Large commands cause most of the backlog, so they are throttled first. Small commands continue meanwhile: they
-/// neither wait for large ones nor are refused because of them.
+/// Write pressure measures that backlog, on a scale from 0 to 1,000. Large commands cause most of it, so they are
+/// throttled first. Small commands continue meanwhile: they neither wait for large ones nor are refused because of
+/// them.
 /// </remarks>
 internal sealed class WriteThrottle(Replica replica)
 {
@@ -17,7 +18,10 @@ internal sealed class WriteThrottle(Replica replica)
     /// <summary>True while writes are throttled.</summary>
     public bool IsSlowed => Pressure >= SlowedFrom;
 
-    /// <summary>Bytes per second: from the setting down to an eighth of it, which still keeps leases alive.</summary>
+    /// <summary>
+    /// The allowed bytes per second. As the pressure rises, it falls from the configured rate to an eighth of it, which
+    /// still suffices for lease renewals.
+    /// </summary>
     public long SlowedRate => Math.Max(
         replica.Config.SlowedWriteBytes / 8,
         replica.Config.SlowedWriteBytes * Math.Max(0, 1000 - Pressure) / (1000 - SlowedFrom));
@@ -25,11 +29,12 @@ internal sealed class WriteThrottle(Replica replica)
     private int Pressure => replica.Pressure;
 
     // The number of sorted runs in level 0 falls only when a compaction ends, which can take many seconds. Large
-    // commands therefore continue at the throttled rate, until level 0 has little more room than one of them can fill.
+    // commands therefore continue at the throttled rate, unless the backlog is high too, or one huge command could fill
+    // the rest of level 0.
     private bool IsSmallOnly => Pressure >= SmallOnlyFrom
         && (replica.BacklogPressure >= SmallOnlyFrom || replica.Engine.Level0RoomBytes <= CommandAdmission.HugeBytes);
 
-    /// <summary>Grants the bytes of the next tick.</summary>
+    /// <summary>Refills the byte budgets for the next tick.</summary>
     public void Tick()
     {
         if (!IsSlowed)
@@ -48,7 +53,7 @@ internal sealed class WriteThrottle(Replica replica)
         ? _largeRoom > 0 && !IsSmallOnly && !replica.IsLogBacklogged
         : _smallRoom > 0;
 
-    /// <summary>Counts an entry that was proposed.</summary>
+    /// <summary>Deducts a proposed entry from its budget.</summary>
     public void NoteProposed(int bytes, bool isLarge)
     {
         ref long room = ref (isLarge ? ref _largeRoom : ref _smallRoom);

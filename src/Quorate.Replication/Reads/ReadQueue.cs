@@ -4,9 +4,10 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The reads that wait at a replica. All linearizable reads that arrived since the loop's last flush share one
-/// ReadIndex round (Raft thesis, section 6.4). A session read that is ahead of the replica first waits briefly for the
-/// missing entries, which are usually in flight.
+/// The reads that wait at a replica. All linearizable reads that arrive in one iteration of the event loop share one
+/// ReadIndex request, called a round (Raft thesis, section 6.4). A session read needs only the log position that its
+/// client has already seen. If the replica is behind that position, the read waits briefly for the missing entries,
+/// which are usually in flight, and then falls back to ReadIndex.
 /// </summary>
 internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, ReplicaClock clock)
 {
@@ -25,8 +26,8 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     public ReadProof? LastServedRound { get; private set; }
 
     /// <summary>
-    /// The context of the last round. It begins at random in each run of the node, so that a late answer to an earlier
-    /// run is not mistaken for one of this run.
+    /// The context (request id) of the last round. It begins at random in each run of the node, so that a late answer
+    /// to an earlier run is not mistaken for one of this run.
     /// </summary>
     public ulong LastContext { get; private set; } = loop.Session;
 
@@ -141,7 +142,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         }
     }
 
-    // Half an election timeout, as etcd's 500 ms: a lost message must not cost a read its deadline.
+    // Half an election timeout, like etcd's 500 ms, so that one lost message does not make a read time out.
     private int ReadRetryTicks => Math.Max(1, loop.Config.Raft.ElectionTicks / 2);
 
     /// <summary>Retries the unanswered rounds, and fails the reads that are past their deadline.</summary>
@@ -206,7 +207,8 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         _waitingReads = 0;
     }
 
-    // Returns false if the local state cannot prove that it has what the session has seen.
+    // Returns false if the read needs ReadIndex: it is no session read, or the local state cannot be compared with the
+    // session's position.
     private bool TryWaitForState(ReadRequest request)
     {
         if (request.Level.Kind != ReadKind.Session || replica.IsHalted || replica.IsBlank) { return false; }

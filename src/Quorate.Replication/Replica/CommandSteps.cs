@@ -3,13 +3,16 @@ using Quorate.Storage.Engine;
 
 namespace Quorate.Replication;
 
-/// <summary>Runs the rest of a long command on a fiber, one step in each turn of the loop.</summary>
+/// <summary>
+/// Runs the rest of a long command on a fiber (a coroutine), one step in each iteration of the event loop, so that the
+/// command does not block other shards. Commands that need much memory run one at a time, in arrival order.
+/// </summary>
 internal sealed class CommandSteps(ShardLoop loop, Replica replica) : ICommandSteps
 {
     /// <summary>The units of work in an ordinary step, which takes a few milliseconds.</summary>
     public const int DefaultWork = 2048;
 
-    private const int MaxPressure = 500; // Half of the pressure at which writes are refused.
+    private const int MaxPressure = 500; // Half of the write pressure at which writes are refused.
 
     private IFiber? _fiber;
     private bool _needsMemory;

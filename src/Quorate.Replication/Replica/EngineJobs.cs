@@ -12,7 +12,7 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
 
     private long _retryTick;
 
-    // Until this tick, a member without peers only flushes, because its compactions run into corrupt data.
+    // Until this tick, a member without peers starts flushes but no compactions, because those would hit corrupt data.
     private long _mergeTick;
 
     /// <summary>True while jobs wait for a later tick.</summary>
@@ -44,7 +44,7 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
         }
     }
 
-    /// <summary>Lets the next tick start jobs, even if nothing is written for a long time.</summary>
+    /// <summary>Makes the next tick start jobs, without waiting for a write to trigger them.</summary>
     public void StartAtNextTick()
     {
         if (!IsPostponed) { _retryTick = loop.Now; }

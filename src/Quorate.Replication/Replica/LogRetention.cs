@@ -5,7 +5,8 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Compacts the in-memory Raft log once its entries are flushed to the engine's files. It retains a tail of entries for
-/// slow followers.
+/// slow followers. Applied entries are grouped into segments of a target size, and the log is compacted by whole
+/// segments.
 /// </summary>
 internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
 {
@@ -13,13 +14,12 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
     private const int MinStepBytes = 4096;
     private const long MinFlushBytes = 1024 * 1024;
 
-    // The indexes at which the log can be compacted, each with the bytes since the previous one. Invariant: the indexes
-    // rise, and all are applied.
+    // The closed segments, each with its last index and its size. Invariant: the indexes rise, and all are applied.
     private readonly Queue<(LogIndex Index, long Bytes)> _marks = [];
     private readonly long _flushBytes = Math.Max(MinFlushBytes, loop.Config.Engine.MemTableBytes / 2L * 3);
     private LogIndex _lastMark;
-    private long _markBytes; // The bytes that were applied since the last mark.
-    private long _markedBytes; // Invariant: the sum of the bytes in _marks.
+    private long _markBytes; // The bytes that were applied since the last segment was closed.
+    private long _markedBytes; // Invariant: the sum of the bytes in _segments.
 
     // The last very large entry. It has many copies in memory, so it must be flushed before the next large command is
     // proposed.
@@ -28,8 +28,8 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
     /// <summary>The memory of the payloads of the entries that this replica proposes.</summary>
     public PayloadArena Payloads { get; } = new(loop.PayloadPool, MaxStepBytes(loop.Config));
 
-    // A log holds up to one step of entries and one chunk of payloads that no flush frees. When hundreds of replicas
-    // share little memory, both must shrink with each replica's share.
+    // No flush frees the open segment or the current payload chunk. When hundreds of replicas share little memory, both
+    // must therefore shrink with each replica's share of it.
     private int StepBytes =>
         (int)Math.Min(MaxStepBytes(loop.Config), Math.Max(MinStepBytes, loop.WriteMemory.RetainBytes / 4));
 
@@ -56,7 +56,7 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
     public bool IsBacklogged(LogIndex flushed) => UnflushedExceeds(flushed, _flushBytes / 3 * 4);
 
     /// <summary>
-    /// Drops entries up to <paramref name="last"/>, in steps, until the log is within the given size.
+    /// Drops entries up to <paramref name="last"/>, in whole segments, until the log is within the given size.
     /// </summary>
     public void Trim(LogIndex last, long retainedBytes)
     {

@@ -5,10 +5,10 @@ using Quorate.Storage.Wal;
 
 namespace Quorate.Replication;
 
-/// <summary>Applies committed entries and installs snapshots: the two ways in which the state changes.</summary>
+/// <summary>Applies committed entries, installs snapshots, and publishes the result to readers.</summary>
 internal sealed partial class Replica
 {
-    private const int MaxPrefetches = 1024; // Per turn, because the loop blocks if the disk's queue is full.
+    private const int MaxPrefetches = 1024; // Per call, because a full disk queue blocks the event loop.
 
     private bool _isRemoved;
     private bool _isFlushWanted;
@@ -16,7 +16,7 @@ internal sealed partial class Replica
     private int _logLevel; // The lower bound that the entries in the log set for the level of new ones.
     private LogPosition _unpublished; // The last applied entry before a partly applied one, if not published yet.
 
-    /// <summary>Holds committed entries back on a standby member.</summary>
+    /// <summary>On a standby member, delays entries until their dependencies in other shards are applied.</summary>
     public StandbyGate Gate { get; }
 
     /// <summary>The term and the timestamp of the command entry that is being applied, or was last.</summary>
@@ -140,7 +140,7 @@ internal sealed partial class Replica
     /// <summary>The transactions in the published state.</summary>
     public TransactionCounts Transactions { get; private set; }
 
-    // A leader validates membership changes against its store, so the shard that holds the members never pauses.
+    // A leader validates membership changes against its store, so the shard with the member records never pauses.
     private bool MayPause => !IsSystem || _records.State == ClusterRecordsState.Given;
 
     /// <summary>Requests a flush of all applied entries, unless a requested flush is still pending.</summary>
@@ -200,8 +200,8 @@ internal sealed partial class Replica
     public long MeasureSize() => LastSize = _engine.DiskBytes - _engine.DeadValueBytes + _engine.UnflushedBytes;
 
     /// <summary>
-    /// True if the cluster requires authentication (is locked), and this new, restored or recovered replica has not
-    /// applied that yet. No client may reach it then. Any thread.
+    /// True if the cluster requires authentication (<c>IsLocked</c>), and this new, restored or recovered replica has
+    /// not applied that setting yet. No client may reach it then. Any thread.
     /// </summary>
     public bool AwaitsLock(KeyspaceList list) => list.IsLocked && (Shard == ShardId.First
         ? !Access.RequiresLogin
@@ -265,7 +265,7 @@ internal sealed partial class Replica
         _replies.FailUnpublished();
     }
 
-    /// <summary>Applies a command that is not for the state machine. Returns false for any other.</summary>
+    /// <summary>Handles a command that bypasses the state machine, such as an internal one; otherwise false.</summary>
     public bool TryApplyOwn(LogIndex index, ReadOnlySpan<byte> command, int level, ByteWriter reply)
     {
         if (HostCommand.Is(command)) { ApplyHostCommand(index, command, level, reply); }

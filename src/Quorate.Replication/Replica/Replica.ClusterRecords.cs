@@ -2,7 +2,10 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Tracks whether this group stores the member and keyspace records. See ClusterMove.md.</summary>
+/// <summary>
+/// Tracks whether this Raft group stores the cluster records (members, keyspaces, placement map). They start in the
+/// default keyspace's (first) shard, which freezes them until the dedicated cluster group adopts them.
+/// </summary>
 internal sealed partial class Replica
 {
     private ClusterRecordsPlace _records = null!; // Set whenever the store is opened or replaced.
@@ -11,13 +14,13 @@ internal sealed partial class Replica
     /// <summary>Where the records are, as far as this group knows.</summary>
     public ClusterRecordsPlace ClusterRecords => _records;
 
-    /// <summary>True if this is the cluster group and it stores the records, which include the map.</summary>
+    /// <summary>True if this is the cluster group and it has adopted the records. See ClusterMove.md.</summary>
     public bool KeepsMap => Shard == ShardId.Cluster && _records.State == ClusterRecordsState.Kept;
 
     /// <summary>The command with which the cluster group takes over the frozen records.</summary>
     public ReadOnlyMemory<byte> Adoption => HostCommand.Adopt(_engine, _cluster!.ClusterRecords.Lower.Span, _cluster.ClusterRecords.Upper.Span);
 
-    /// <summary>True while replies must wait until the first shard has followed a change of members.</summary>
+    /// <summary>True while replies must wait until the first shard has applied the same membership change.</summary>
     public bool HoldsReplies => _firstShard.AwaitsRemoval || _firstShard.AwaitsPromotion();
 
     /// <summary>Proposes a step of a move or split, unless one is in flight. The state shows its outcome.</summary>

@@ -3,7 +3,7 @@ using Quorate.Raft;
 
 namespace Quorate.Replication;
 
-/// <summary>Begins a new <see cref="HistoryEpoch"/> after a restore or a recovery. See Epochs.md.</summary>
+/// <summary>Begins a new <see cref="HistoryEpoch"/>, so that no id lost in a restore or recovery is reused.</summary>
 internal sealed partial class Replica
 {
     private bool _isEpochDue; // The state is from an offline restore, and no entry has supplied a time yet.
@@ -29,8 +29,8 @@ internal sealed partial class Replica
     private void AskForEpoch() => _clock.WantsEntry |= _isEpochDue && _raft.Role == Role.Leader;
 
     /// <summary>
-    /// Makes a forced change begin an epoch. A membership entry has no timestamp and no level, so its leader decides
-    /// both. The cluster group and volumes need no epoch, because clients hold no ids of them.
+    /// Makes a forced membership change begin an epoch. Such an entry has no timestamp or feature level, so its leader
+    /// decides both. The cluster group and volumes (blob shards) need no epoch, because clients hold no ids from them.
     /// </summary>
     public void AddEpochTo(ByteWriter forcedContext)
     {

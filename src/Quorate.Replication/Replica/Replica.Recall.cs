@@ -1,11 +1,11 @@
 namespace Quorate.Replication;
 
-/// <summary>Controls campaigns after a restart, and logs the check for lost votes and entries (Recall.md).</summary>
+/// <summary>Controls campaigns after a restart, and logs the recall (a check for lost votes and entries).</summary>
 internal sealed partial class Replica
 {
     private bool _hasReportedRecall;
 
-    /// <summary>True if that check (the recall) has ended, and its result has yet to be logged.</summary>
+    /// <summary>True if the recall has ended, and its result has yet to be logged. See Recall.md.</summary>
     public bool HasRecallToReport => !_hasReportedRecall && _raft.Recalled is not null;
 
     /// <summary>Allows campaigns, because the member's <see cref="StartWait"/> has ended.</summary>

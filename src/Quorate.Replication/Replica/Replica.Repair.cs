@@ -26,7 +26,7 @@ internal sealed partial class Replica
     /// <summary>True if the replica is damaged and <see cref="CanBeReplaced"/>.</summary>
     public bool IsDueForReplacement => !IsTombstoned && Damage is not null && CanBeReplaced;
 
-    /// <summary>True while the replica waits for the control turn that replaces it.</summary>
+    /// <summary>True while the replica waits to be replaced, which needs the data loops to pause.</summary>
     public bool AwaitsReplacement { get; set; }
 
     /// <summary>True from the quarantine of its corrupt files until a snapshot is installed.</summary>
@@ -35,13 +35,13 @@ internal sealed partial class Replica
     /// <summary>False during a repair, when the replica may be behind its earlier state.</summary>
     public bool IsRepaired => _quarantine.Mark is null;
 
-    /// <summary>The highest generation number that is in use or reserved for a snapshot.</summary>
+    /// <summary>The highest generation (numbered engine directory) in use or reserved for a snapshot.</summary>
     public int LastGeneration => _snapshots.LastGeneration;
 
     /// <summary>The term and the vote, which survive the loss of the engine's files.</summary>
     public HardState KeptState => new(_raft.Term, _raft.Vote, LogIndex.Zero);
 
-    /// <summary>The log position that a replacement of this replica must require of candidates.</summary>
+    /// <summary>The log position that a candidate must have reached to get the vote of a replacement.</summary>
     public LogPosition Promises => _raft.Promises;
 
     /// <summary>True if the state is intact, and the log has reached all that the replica acknowledged.</summary>
@@ -95,10 +95,7 @@ internal sealed partial class Replica
     }
 }
 
-/// <summary>
-/// The numbers that a shard's replicas have used in this run of the node. They identify forwarded commands, ReadIndex
-/// replies and the files of late jobs, so a later replica must not reuse them.
-/// </summary>
+/// <summary>Ids that a shard's replicas have used in this run. Reuse would confuse late replies and jobs.</summary>
 /// <param name="Requests">The source of the sequence numbers of commands.</param>
 /// <param name="Context">The context of the last ReadIndex request.</param>
 /// <param name="Generation">The highest generation number.</param>

@@ -7,15 +7,15 @@ using Quorate.Storage.Wal;
 namespace Quorate.Replication;
 
 /// <summary>
-/// One replica of a shard: its Raft core, its state machine and storage engine, and its pending requests. This file
-/// opens the replica, ticks it, and handles each <see cref="Ready"/>. DESIGN.md lists the classes that own requests,
-/// members, sleep, splits, the clock, snapshots and consistency checks.
+/// One replica of a shard: its Raft core, state machine, storage engine and pending requests. This file opens the
+/// replica, ticks it, and handles each <see cref="Ready"/>; DESIGN.md lists its components. The event loop processes
+/// (visits) a replica once it is marked dirty. A quiet (idle) replica skips most ticks, a sleeping one all of them.
 /// </summary>
 internal sealed partial class Replica
 {
     private const int ReclaimDivisor = 8;
     private const int AdaptTicks = 10;
-    private const int KeptBytes = 256; // What each buffer keeps when it releases its memory.
+    private const int KeptBytes = 256; // The capacity that a trimmed buffer retains.
 
     private readonly ShardLoop _loop;
     private readonly EngineKeys _keys;
@@ -154,13 +154,13 @@ internal sealed partial class Replica
 
     public ReplicaId Id { get; }
 
-    /// <summary>The loop that owns the replica. Only that loop and control turns may use it.</summary>
+    /// <summary>The loop that owns the replica. Other threads may use it only while that loop is paused.</summary>
     public ShardLoop Loop => _loop;
 
     /// <inheritdoc cref="ShardLoop.IsSystemShard"/>
     public bool IsSystem { get; }
 
-    /// <summary>The lane for the replica's WAL records.</summary>
+    /// <summary>The WAL lane (ordered sequence of batches) for the replica's records.</summary>
     public LogLane Log { get; }
 
     /// <summary>The shard's directory. The engine's files are in a generation below it.</summary>
@@ -202,7 +202,7 @@ internal sealed partial class Replica
 
     public ReplicaSplits Splits { get; }
 
-    /// <summary>Null unless the shard is a volume.</summary>
+    /// <summary>Null unless the shard is a volume, which stores blobs in files outside its log.</summary>
     public ReplicaVolume? Volume { get; }
 
     /// <inheritdoc cref="ShardRestore.IsBehind"/>
@@ -266,7 +266,7 @@ internal sealed partial class Replica
     /// <inheritdoc cref="ReplicaSleep.IsAsleep"/>
     public bool IsAsleep => Sleep.IsAsleep;
 
-    /// <summary>True if a part of the replica needs every tick, and a visit after it.</summary>
+    /// <summary>True if a component needs every tick, and processing by the loop after it.</summary>
     public bool HasWork => !(
         _admission.IsIdle && _proposals.IsIdle && _queue.IsIdle && _reads.IsIdle && _snapshots.IsIdle &&
         _committed.Count == 0 && HandOvers.IsIdle && !_replies.HasHeld && !_clock.WantsEntry &&
@@ -664,7 +664,7 @@ internal sealed partial class Replica
         _resetLogAt = null;
     }
 
-    /// <summary>True if the simulator wants the rare path at this site.</summary>
+    /// <summary>Fault injection: true if the simulator wants the rare code path at this site.</summary>
     public bool Buggify(string site) => Config.Buggify?.Fires(site) ?? false;
 
     private void Send(RaftMessage message)
@@ -702,7 +702,7 @@ internal sealed partial class Replica
         if (!IsHalted) { RequestFlush(); }
     }
 
-    /// <summary>Releases the buffers and caches that its parts keep for the next request.</summary>
+    /// <summary>Releases the buffers and caches that its components keep for the next request.</summary>
     public void ReleaseBuffers()
     {
         _applied.Rest(KeptBytes);

@@ -4,9 +4,10 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Compares the states of a shard's replicas. A command begins the check. Each replica hashes its state as of that
-/// entry in background jobs, and reports the hash with another command, so all replicas collect the same reports. A
-/// replica that differs from a majority quarantines itself. See Damage.md.
+/// The consistency check, which compares the states of a shard's replicas. A host command (an internal command in the
+/// log, not seen by the state machine) begins the check. Each replica hashes its state as of that entry in background
+/// jobs, and reports the hash with another command, so all replicas collect the same reports. A replica that differs
+/// from a majority quarantines its files and is rebuilt. See Damage.md.
 /// </summary>
 internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachine machine)
 {
@@ -33,6 +34,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
     /// </summary>
     public bool IsDue => replica.Role == Role.Leader && _hashing is null && _report is null && IsIntervalOver;
 
+    // A second interval applies once the state machine has made records obsolete.
     private bool IsIntervalOver => HasPassed(loop.Config.CheckTicks) ||
         (HasPassed(loop.Config.ForgottenCheckTicks) && machine.Forgotten > _forgottenAtCheck);
 

@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Keeps the corrupt files of a replica out of use while its peers rebuild it, and deletes them afterwards. See
-/// Damage.md.
+/// Keeps the corrupt files of a replica out of use while its peers rebuild it, and deletes them afterwards. The files
+/// are in generations, the numbered directories of the storage engine. A marker file names the last damaged generation,
+/// so that the repair survives a restart. See Damage.md.
 /// </summary>
 internal sealed class ReplicaQuarantine(ShardLoop loop, Replica replica)
 {
@@ -16,15 +17,18 @@ internal sealed class ReplicaQuarantine(ShardLoop loop, Replica replica)
     public RepairMark? Mark { get; private set; }
 
     /// <summary>
-    /// True until the damaged generations are set aside. Invariant: <see cref="Mark"/> stays meanwhile, because nothing
-    /// else keeps them out of use.
+    /// True until the damaged generations are moved to quarantine. Invariant: <see cref="Mark"/> stays meanwhile,
+    /// because nothing else keeps them out of use.
     /// </summary>
     public bool IsPending { get; private set; }
 
-    /// <summary>True while a job runs that could delete the mark of a successor, or rename its files.</summary>
+    /// <summary>
+    /// True while a job runs. The replica must not be replaced meanwhile, because the job could delete the marker of
+    /// its replacement, or rename its files.
+    /// </summary>
     public bool HasJob => loop.Config.DefersQuarantine && (_isMoving || _isDeleting);
 
-    /// <summary>Reads the mark, and sets the damaged generations aside unless that is left to a job.</summary>
+    /// <summary>Reads the marker, and quarantines the damaged generations unless that is left to a job.</summary>
     public void Open()
     {
         Mark = RepairMark.Read(loop.Files, replica.Directory);

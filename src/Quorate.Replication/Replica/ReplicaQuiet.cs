@@ -3,21 +3,21 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Reduces the cost of ticks and heartbeats for a replica that is awake but has no work (is quiet). Raft and the
-/// shard's clock still get every tick, but its other components (parts) do not. A visit is the event loop's processing
-/// of a replica that has pending work. See Sleep.md.
+/// Reduces the cost of ticks and heartbeats for a quiet replica: one that is awake but has no work. Raft and the
+/// shard's clock still get every tick, but the other components get only one per heartbeat interval. The event loop
+/// processes the replica only when it is marked dirty. See Sleep.md.
 /// </summary>
 internal sealed class ReplicaQuiet(
     ShardLoop loop, Replica replica, RaftCore raft, ReplicaClock clock, ReplicaReports reports, ReplicaCleanup cleanup,
     StoreUpkeep upkeep)
 {
-    /// <summary>True if no part of the replica needs a tick before the loop's next heartbeat interval.</summary>
+    /// <summary>True if no component of the replica needs a tick before the loop's next heartbeat interval.</summary>
     public bool IsOn { get; private set; }
 
     private bool HasNews =>
         clock.WantsEntry || reports.HasNews || replica.HasRecallToReport || !raft.SnapshotsWanted.IsEmpty;
 
-    /// <summary>Gives the next tick to all parts. It does not wake the replica.</summary>
+    /// <summary>Ends the quiet state, so that all components get the next tick. It does not wake the replica.</summary>
     public void End() => IsOn = false;
 
     /// <summary>Makes the replica quiet after a tick without work, unless periodic work is due soon.</summary>
@@ -26,16 +26,16 @@ internal sealed class ReplicaQuiet(
         int interval = loop.Config.Raft.HeartbeatTicks;
         IsOn = !cleanup.IsDueWithin(interval) && !upkeep.IsDueWithin(interval) && !replica.Gate.AwaitsChunks;
 
-        // Jobs and readers change the size and the status without a visit.
+        // Jobs and readers change the size and the status without marking the replica dirty.
         replica.MeasureSize();
         loop.NoteStatus(replica);
     }
 
-    /// <summary>Requests a visit if a tick or a heartbeat has produced work.</summary>
+    /// <summary>Marks the replica dirty if a tick or a heartbeat has produced work.</summary>
     public void VisitIfNeeded()
     {
         if (HasNews) { replica.MarkDirty(); }
-        else if (raft.HasReady) { loop.MarkDirty(replica); } // Messages alone give the parts no work.
+        else if (raft.HasReady) { loop.MarkDirty(replica); } // Sending messages does not end the quiet state.
     }
 
     /// <summary>For the simulator: names what the last tick has wrongly left undone, or returns null.</summary>

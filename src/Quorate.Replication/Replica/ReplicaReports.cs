@@ -4,7 +4,9 @@ using Quorate.Storage.Engine;
 
 namespace Quorate.Replication;
 
-/// <summary>What a replica reports to its host: its status, the progress of its log, and changes of its role.</summary>
+/// <summary>
+/// Reports a replica's status, log progress and role changes to the host, the server or simulator that runs the node.
+/// </summary>
 internal sealed class ReplicaReports(
     ShardLoop loop, Replica replica, RaftCore raft, IStateMachine machine, ReplicaCheck check)
 {
@@ -122,7 +124,8 @@ internal sealed class ReplicaReports(
         };
     }
 
-    // All values that a status depends on. The log's size stands in for its last index, which cannot change without it.
+    // The values whose change invalidates the cached status. The log's size stands in for its last index, which cannot
+    // change without it.
     private readonly record struct StatusKey(
         Role Role, Term Term, ReplicaId Vote, ReplicaId Leader, LogIndex Commit, long LogBytes, LogIndex Applied,
         Membership Membership, long DiskBytes, long HeldBytes, long LeaderChanges, int Places, int Pressure,

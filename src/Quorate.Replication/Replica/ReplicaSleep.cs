@@ -5,14 +5,16 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Decides when a replica sleeps and wakes. A sleeping replica gets no ticks, and releases its memory after a while.
-/// Anything that marks it dirty wakes it. See Sleep.md.
+/// Decides when an idle replica sleeps (quiesces, in CockroachDB's terms) and wakes. A sleeping replica gets no ticks,
+/// and releases its memory after a while; keepalives between nodes replace its heartbeats. Marking it dirty, which
+/// requests processing by the event loop, wakes it. A peer is heard if its node has recently sent a message. See
+/// Sleep.md.
 /// </summary>
 internal sealed class ReplicaSleep(
     ShardLoop loop, Replica replica, RaftCore raft, ReplicaClock clock, EngineJobs jobs, LogRetention log)
 {
-    // ShardLoop.Now and ShardLoop.Age when the replica fell asleep. Invariant: the shard's clock counts the ticks since
-    // then exactly once, when the replica wakes.
+    // ShardLoop.Now and ShardLoop.Age (the same plus the ticks that a test has skipped) when the replica fell asleep.
+    // Invariant: the shard's clock counts the ticks since then exactly once, when the replica wakes.
     private long _sinceTick;
     private long _sinceAge;
 
@@ -66,7 +68,7 @@ internal sealed class ReplicaSleep(
         if (!raft.IsSleepDue) { return; }
         if (!replica.IsIdle) { return; }
         if (!raft.TryFallAsleep(replica.Peers.HearsNodeOf)) { return; }
-        replica.MarkDirty(); // The visit sends the announcement.
+        replica.MarkDirty(); // The event loop then sends the sleep announcement.
         Begin();
     }
 
@@ -152,7 +154,8 @@ internal sealed class ReplicaSleep(
         return loop.Age >= _nextRestAge || !replica.Engine.IsResting;
     }
 
-    // Releases what the replica can read again. Data that only memory and the log hold is flushed some time later.
+    // Releases the memory whose contents can be read from disk again. Data that only memory and the log hold is flushed
+    // some time later.
     private void Rest()
     {
         _nextRestAge = loop.Age + loop.Config.RestTicks;
@@ -168,7 +171,7 @@ internal sealed class ReplicaSleep(
         if (loop.Age - _sinceAge >= loop.Config.FlushAsleepTicks) { loop.Sleep.FlushInTurn(replica); }
     }
 
-    // All members hold the log, except for one that is absent or has just returned. That one would need a snapshot.
+    // A member that is unreachable or has just returned may lack entries, and would need a snapshot without the log.
     private bool CanDropLog()
     {
         if (replica.IsTombstoned) { return false; }

@@ -17,7 +17,9 @@ internal sealed class ReplicaVolume(ShardLoop loop, Replica replica, IVolumeMach
     /// <summary>The size of the replica's files once it has fetched all of them.</summary>
     public long FileBytes { get; private set; }
 
-    /// <summary>True if the ledger depends on none of this replica's files.</summary>
+    /// <summary>
+    /// True if the ledger shows enough other copies of all files, so that this replica's may be deleted.
+    /// </summary>
     public bool IsSpare => machine.CanSpare(replica.Id, replica.Membership.Voters, static _ => true);
 
     /// <summary>Durably creates the directory for the files, unless it exists.</summary>
@@ -49,9 +51,9 @@ internal sealed class ReplicaVolume(ShardLoop loop, Replica replica, IVolumeMach
     }
 
     /// <summary>
-    /// True if the leader should report the members to the map although a learner is still handing over its files. The
-    /// planner skips a shard during a move, but this volume lacks another voter, and the move may not finish without
-    /// it.
+    /// True if the leader should report its membership to the placement map although a learner is still handing over
+    /// its files. The placement planner ignores a shard while a replica moves. But this volume has fewer live voters
+    /// than its replication factor, and the move may not finish until the planner adds one.
     /// </summary>
     public bool NeedsPlanner(ShardPlacements known, Func<NodeId, bool> isAlive) =>
         !replica.Members.Placements.SequenceEqual(known.Members)

@@ -5,7 +5,8 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Receives a snapshot's files into a temporary directory, verifies every block, and then renames the directory to its
-/// final name. A crash at any point leaves either the old state or the complete new one.
+/// final name, a new generation (numbered directory) of the storage engine. Disk I/O runs in background jobs. A crash
+/// at any point leaves either the old state or the complete new one.
 /// </summary>
 internal sealed class SnapshotReceiver
 {
@@ -18,8 +19,8 @@ internal sealed class SnapshotReceiver
     private readonly Queue<SnapshotChunk> _waiting = [];
     private readonly long _windowBytes;
 
-    // Offsets in the concatenation of all files. Invariant: _written <= _enqueued <= _total, and _waiting holds the
-    // bytes between the first two, in order.
+    // Offsets in the concatenation of all files. Invariant: _written <= _enqueued <= _totalBytes, and _pendingChunks
+    // holds the bytes between the first two, in order.
     private long _enqueued;
     private long _written;
     private bool _isWorking; // Invariant: at most one job runs at a time.

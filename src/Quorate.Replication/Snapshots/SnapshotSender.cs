@@ -4,9 +4,9 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Streams the files of a checkpoint to one follower, with a sliding window of chunks (Raft paper, section 7). After a
-/// timeout it resumes from the last acknowledged byte, and after a long silence it gives up. The checkpoint pins the
-/// files, so compactions do not affect them.
+/// Streams the files of a checkpoint to one follower, with a sliding window of chunks (Raft paper, section 7). It
+/// begins with an offer, which lists the files. After a timeout it resumes from the last acknowledged byte, and after a
+/// long silence it gives up. The checkpoint pins the files, so compactions do not affect them.
 /// </summary>
 internal sealed class SnapshotSender
 {
@@ -20,7 +20,7 @@ internal sealed class SnapshotSender
     private readonly long _total;
     private readonly long _beganTick;
 
-    // Offsets in the concatenation of all files. Invariant: 0 <= _acknowledged <= _next <= _total.
+    // Offsets in the concatenation of all files. Invariant: 0 <= _acknowledged <= _next <= _totalBytes.
     private long _acknowledged;
     private long _next;
     private bool _accepted;

@@ -7,7 +7,8 @@ namespace Quorate.Replication;
 /// <summary>
 /// The snapshots that a replica sends and receives (Raft paper, section 7). A leader streams its flushed files to each
 /// follower whose next entry has been compacted away. The follower passes the complete snapshot to its Raft core, and
-/// installs it if the core accepts it.
+/// installs it if the core accepts it. A transfer has a stream id, and begins with an offer that lists the files. Each
+/// received snapshot becomes a new generation, a numbered directory of the storage engine.
 /// </summary>
 internal sealed class SnapshotTransfers(
     ShardLoop loop, Replica replica, RaftCore raft, int machineId, EngineKeys keys)
@@ -21,6 +22,9 @@ internal sealed class SnapshotTransfers(
     private (StorageEngine Engine, int Generation, LogPosition Position)? _received;
     private NodeId _receiverFrom;
     private ulong _tooLarge; // The last stream that did not fit on the disk.
+
+    // The entries after this index are retained until the tick _catchUpUntil, for followers that have just installed a
+    // snapshot.
     private LogIndex _catchUpFrom;
     private long _catchUpUntil;
 
@@ -42,7 +46,7 @@ internal sealed class SnapshotTransfers(
     public IEnumerable<SentCopy> Sent =>
         _senders.Where(sender => IsNew(sender.To)).Select(static sender => sender.Progress);
 
-    /// <summary>Counts a sent chunk towards the moved bytes, if it is for a new replica.</summary>
+    /// <summary>Counts a sent chunk towards the node's rebalancing traffic, if it is for a new replica.</summary>
     public void CountSent(ReplicaId to, int bytes)
     {
         if (IsNew(to)) { loop.MovedBytes += bytes; }
@@ -131,7 +135,7 @@ internal sealed class SnapshotTransfers(
         {
             if (_senders[i].Tick()) { continue; }
 
-            // The scrub locates the corruption.
+            // A scrub, which verifies all checksums, locates the corruption.
             if (_senders[i].IsUnreadable) { loop.Scrubber.ScrubNow(replica.Shard); }
             EndSender(_senders[i], succeeded: false);
         }
@@ -306,7 +310,7 @@ internal sealed class SnapshotTransfers(
         $"{replica.Shard} delete old files",
         () => ReplicaStore.DeleteGeneration(loop.Files, replica.Directory, generation));
 
-    /// <summary>Gives up the snapshot that is being received, if there is one.</summary>
+    /// <summary>Aborts the snapshot that is being received, if there is one.</summary>
     public void AbandonReceiver()
     {
         _receiver?.Abandon();

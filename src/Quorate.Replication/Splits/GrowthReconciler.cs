@@ -6,7 +6,7 @@ namespace Quorate.Replication;
 /// <summary>
 /// Splits a keyspace until it has the number of shards that an operator requested. An unsharded keyspace is first
 /// converted, which rewrites its rows by hash slot. The leader of the keyspace's first shard derives each step from the
-/// map and from that shard's state, so any leader can continue. See Splits.md.
+/// cluster's placement map and from that shard's state, so any leader can continue. See Splits.md.
 /// </summary>
 internal sealed class GrowthReconciler(NodeCore node)
 {
@@ -31,8 +31,8 @@ internal sealed class GrowthReconciler(NodeCore node)
         if (_growing.Length + _converting.Count > 0) { node.Control(Advance); }
     }
 
-    // True if the first shard of a sharded keyspace has yet to be placed on all members. It keeps the replication
-    // factor of the unsharded keyspace for as long as it has all the data.
+    // True if the first shard of a sharded keyspace has yet to be placed on all members. Until the first split has
+    // shrunk it, it keeps the replication factor of the unsharded keyspace.
     private bool NeedsAllMembers(Keyspace keyspace) =>
         keyspace.DataRole.HasSlots && node.Map.Placements?.Find(keyspace.Shard) is { Copies: > 0 };
 
@@ -70,7 +70,8 @@ internal sealed class GrowthReconciler(NodeCore node)
     }
 
     // A new replica receives the leader's files, so those should first be compacted to drop the rows that moved to the
-    // child. Under heavy load that may never finish, so the wait has a limit. Most of the space is freed at the start.
+    // new shard. Under heavy load that may never finish, so the wait has a limit. Most of the space is freed at the
+    // start.
     private bool HasShrunk(Replica first)
     {
         if (first.Splits.IsOpen) { return false; }

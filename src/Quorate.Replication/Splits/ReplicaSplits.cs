@@ -7,8 +7,9 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Splits a shard: the upper part of its hash slots moves to a new shard, the child. The parent keeps those rows (the
-/// child's half) until the child's voters have them, and then deletes (trims) them. Each decision is part of the
-/// replicated state, so any leader can continue a split. See Splits.md.
+/// child's half) until the child's voters have them, and then deletes (trims) them. The cluster's placement map
+/// requests a split. Its steps (prepare, split, trim) are host commands: internal commands in the parent's log. The
+/// decision to make or reject the split is part of the replicated state, so any leader can continue. See Splits.md.
 /// </summary>
 internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachine machine, ReplicaClock clock)
 {
@@ -24,6 +25,8 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
 
     // The tick before which this leader proposes no further step of the conversion to a sharded keyspace.
     private long _convertAt;
+
+    // The tick at which the state machine last reported that it cannot be split; null if it can.
     private long? _indivisibleAt;
 
     /// <summary>The child of the last split that was made or rejected.</summary>
@@ -99,7 +102,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     }
 
     /// <summary>
-    /// Proposes the next step of a split that the map wants, if this replica leads. One step is in flight at a time,
+    /// Proposes the next step of a split that the map requests, if this replica leads. One step is in flight at a time,
     /// and a later call finds its outcome in the state.
     /// </summary>
     /// <returns>The stage to report to the map, or null.</returns>
@@ -120,7 +123,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         if (!NeedsDecision(wanted)) { return null; }
         if (splitter.ConvertedPercent < 100)
         {
-            ConvertRows(); // A forced recovery has kept a log that ends in the middle of the conversion.
+            ConvertRows(); // A recovery from quorum loss has cut the log in the middle of the conversion.
             return null;
         }
 
@@ -190,7 +193,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         if (LastChild.Value > wanted.Child.Shard.Value) { return false; } // This node's map is out of date.
         if (wanted.Stage == SplitStage.Begun) { return true; }
 
-        // A forced recovery has kept a log that ends before the split. The map already assumes the split, so it is
+        // A recovery from quorum loss has cut the log before the split. The map already assumes the split, so it is
         // repeated.
         return replica.CanChangeMembers && !loop.View.GivenUp.Members.IsEmpty;
     }

@@ -3,13 +3,13 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// A shard's decision about its last requested split. It is part of the replicated state.
+/// Whether a shard (the parent) made or rejected its last requested split. It is part of the replicated state.
 /// Layout: format u8 (1) | state u8 | child varuint | first slot varuint | index varuint | term varuint | stamp u64 |
 /// shard clock varuint.
 /// </summary>
 /// <param name="State">The outcome.</param>
 /// <param name="Child">The new shard. Later splits have greater shard ids.</param>
-/// <param name="Slot">The first of the slots that move to the new shard.</param>
+/// <param name="Slot">The first of the hash slots that move to the new shard.</param>
 /// <param name="At">The position of the split's entry. The new shard's log begins after it.</param>
 /// <param name="Stamp">The timestamp of that entry.</param>
 /// <param name="Clock">The shard's clock at that entry, at which the new shard's clock starts on every node.</param>

@@ -5,7 +5,7 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The initial state of a replica of the new shard (the child) of a split: hard links to the parent's files, and a few
-/// records. The parent no longer writes to the slots that moved. This object is created on the event loop, and a
+/// records. The parent no longer writes to the hash slots that moved. This object is created on the event loop, and a
 /// background job writes the files. See Splits.md.
 /// </summary>
 /// <param name="split">The parent's decision.</param>
@@ -17,8 +17,9 @@ internal sealed class SplitChildState(ShardSplit split, EngineCheckpoint files, 
     private static byte[] KeptEpochKey => [.. HostRecords.SplitKey, .. HistoryEpoch.Key];
 
     /// <summary>
-    /// Saves the parent's <see cref="HistoryEpoch"/> before a recovery begins a new one, so that all replicas of the
-    /// child start with the same epoch whenever they are created. An empty record stands for the first epoch.
+    /// Saves the parent's <see cref="HistoryEpoch"/> (which keeps ids unique after entries were lost) before a recovery
+    /// begins a new one, so that all replicas of the child start with the same epoch whenever they are created. An
+    /// empty record stands for the first epoch.
     /// </summary>
     public static void KeepEpoch(IStoreWriter store)
     {

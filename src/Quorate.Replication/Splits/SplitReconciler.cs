@@ -8,7 +8,10 @@ namespace Quorate.Replication;
 /// <summary>
 /// Drives the splits in the <see cref="ShardMap"/> to completion. The leader of the parent or of the child (the new
 /// shard) derives the next step from the map. All choices were fixed when the split began, and a shard applies each
-/// step once, so a stale map is harmless.
+/// step once, so a stale map is harmless. The stages are <see cref="SplitStage.Begun"/>, <see cref="SplitStage.Made"/>
+/// (the child has a leader), <see cref="SplitStage.Held"/> (all its voters have the rows) and
+/// <see cref="SplitStage.Done"/> (the parent has deleted them). A forced recovery from quorum loss declares members
+/// lost, and may roll back either the parent or the map.
 /// </summary>
 internal sealed class SplitReconciler(NodeCore node)
 {

@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The wall-clock time on which the voting members of the cluster agree. It is right while most of their wall clocks
-/// are, whatever this member's own clock shows. See Time.md.
+/// The wall-clock time on which the voting members of the cluster agree, found by polling their clocks. It is correct
+/// while a majority of those clocks is, whatever this member's own clock shows. See Time.md.
 /// </summary>
 /// <remarks>
 /// Each clock is stored as its <em>base</em>: its Unix time minus this member's monotonic time, in milliseconds. A base
@@ -24,6 +24,8 @@ public sealed class AgreedClock
     private long _steady;
     private long _wall;
     private long _base = long.MinValue;
+
+    // A starting member waits one timeout for a majority, and up to five more while a reachable voter has not answered.
     private int _startTicks;
     private int _answerTicks;
     private long? _lastStamp;
@@ -53,10 +55,12 @@ public sealed class AgreedClock
     /// </summary>
     internal bool IsConfirmed { get; private set; }
 
-    /// <summary>True while the first answers may still arrive. A leader appends no commands meanwhile.</summary>
+    /// <summary>
+    /// True while the first answers to its polls may still arrive. A leader appends no commands meanwhile.
+    /// </summary>
     internal bool IsStarting => !IsConfirmed && (_startTicks > 0 || ExpectsAnswer);
 
-    /// <summary>What the loops need to stamp entries.</summary>
+    /// <summary>What the event loops need to timestamp entries.</summary>
     internal ClockState State => new(_ticks == 0 ? null : _base, IsConfirmed, IsStarting);
 
     private bool ExpectsAnswer =>
@@ -74,7 +78,7 @@ public sealed class AgreedClock
     /// <summary>Records this member's clocks, polls the voters if that is due, and computes the agreed time.</summary>
     /// <param name="wall">The wall clock.</param>
     /// <param name="steady">The monotonic clock.</param>
-    /// <param name="mayAsk">False while a member of an earlier release would not understand the question.</param>
+    /// <param name="mayAsk">False while a member of an earlier release would not understand a poll.</param>
     internal void Tick(long wall, long steady, bool mayAsk)
     {
         bool hasJumped = Math.Abs(wall - steady - OwnBase) > ToleranceMilliseconds;
@@ -103,7 +107,7 @@ public sealed class AgreedClock
         long roundTrip = _steady - answer.Asked;
         if (!_voters.Contains(from) || roundTrip < 0 || roundTrip > MaxAge) { return; }
 
-        // The voter has read its clock between the question and now. Both members know the time only to a tick.
+        // The voter has read its clock between the poll and now. Both members know the time only to a tick.
         long low = answer.Wall - _steady - _tickMilliseconds - 1;
         long high = answer.Wall - answer.Asked + _tickMilliseconds + 1;
         if (_readings.TryGetValue(from, out Reading old))
@@ -204,7 +208,7 @@ public sealed class AgreedClock
 }
 
 /// <summary>A voter's answer to a poll of the clocks. All times are in milliseconds.</summary>
-/// <param name="Asked">The monotonic time of the member that asked, from its question.</param>
+/// <param name="Asked">The monotonic time of the polling member, echoed from its poll.</param>
 /// <param name="Wall">The voter's own wall clock.</param>
 /// <param name="Agreed">The agreed time; null if no majority has confirmed it to the voter.</param>
 internal readonly record struct ClockAnswer(long Asked, long Wall, long? Agreed);
@@ -226,6 +230,6 @@ internal interface IClockSurroundings
     /// <summary>True if the voter has recently sent a frame.</summary>
     bool Hears(NodeId voter);
 
-    /// <summary>Sends a voter the question, with this member's monotonic time.</summary>
+    /// <summary>Sends a voter a poll, with this member's monotonic time.</summary>
     void Ask(NodeId voter, long steady);
 }

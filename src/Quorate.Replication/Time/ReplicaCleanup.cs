@@ -4,12 +4,14 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Proposes and applies the steps of a state machine's background cleanups, one at a time. See Time.md.
+/// Runs a state machine's background cleanups. A cleanup is a pass over stored rows in steps, each of which resumes at
+/// the position where the last one stopped. The leader proposes one step at a time as a host command (an internal
+/// command in the log), so that all replicas make the same changes. See Time.md.
 /// </summary>
 internal sealed class ReplicaCleanup(ShardLoop loop, Replica replica, ImmutableArray<Cleanup> cleanups)
 {
-    // The longest wait between cleanup steps that are pending. The time that a leader has slept is lost when it fails,
-    // unless an entry has recorded that time.
+    // The longest delay of a scheduled cleanup after its last step. The shard's clock advances only through entries, so
+    // without this limit a failover would lose all the time for which an idle leader had appended none.
     private const long MaxPause = TimeSpan.MillisecondsPerHour;
 
     // When each cleanup last ran, or else when this replica first led, by the shard's clock.

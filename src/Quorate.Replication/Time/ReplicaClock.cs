@@ -5,8 +5,10 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The shard's clock on one replica. Each entry records how long its leader has led since its previous entry, and the
-/// clock is the sum of these intervals. Time.md explains why it is never ahead of real time. The leader uses it to fire
-/// the state machine's timers.
+/// clock is the sum of these intervals. Time.md explains why it is never ahead of real time. When a deadline of the
+/// state machine passes, such as a lease's, the leader appends an entry with a timer, which makes all replicas expire
+/// what is due. Entries also carry a wall-clock timestamp (stamp), which is separate from this clock. An outage is real
+/// time that this clock has missed.
 /// </summary>
 internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
 {
@@ -57,8 +59,8 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
         : 0;
 
     /// <summary>
-    /// True between a suspension of the machine and the next tick, which detects the outage. No entry may be appended
-    /// meanwhile, because it would lack the outage's mark.
+    /// True between a suspension of the process and the next tick, which detects the outage. No entry may be appended
+    /// meanwhile, because it would not record the outage.
     /// </summary>
     public bool AwaitsTick => machine.CountsOutages
         && replica.Loop.TurnMilliseconds - replica.Loop.Milliseconds > MinPause + TickMilliseconds;
@@ -75,7 +77,9 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
         _appliedTick = replica.Now;
     }
 
-    /// <summary>Continues from the clock of a restored dump. The machine must not have seen the clock before.</summary>
+    /// <summary>
+    /// Continues from the clock of a restored backup. The state machine must not have seen the clock before.
+    /// </summary>
     public void Jump(long time)
     {
         _ledFrom += time - Applied;

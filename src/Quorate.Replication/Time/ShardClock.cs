@@ -3,7 +3,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Reads the shard's clock (<see cref="CommittedCommand.Clock"/>) from a view, as of the view's applied index.
+/// Reads the shard's clock (<see cref="CommittedCommand.Clock"/>) from a view, as of the view's applied index. That
+/// clock is the sum of the elapsed times that leaders have recorded in the log.
 /// </summary>
 public static class ShardClock
 {
@@ -18,7 +19,10 @@ public static class ShardClock
         return last.End(out _) ?? 0;
     }
 
-    /// <summary>The Unix time that the shard's <see cref="HistoryEpoch"/> has reached by this clock.</summary>
+    /// <summary>
+    /// The Unix time that the shard's <see cref="HistoryEpoch"/>, the period since its last restore or recovery, has
+    /// reached by this clock; 0 if there was neither.
+    /// </summary>
     public static long EpochReached(IStoreReader view) =>
         HistoryEpoch.Read(view) is { IsFirst: false } epoch
             ? epoch.ReachedAt(Read(view))

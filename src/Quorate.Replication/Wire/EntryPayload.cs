@@ -4,7 +4,7 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>A command waiting to become part of an entry.</summary>
-/// <param name="Session">The run of the node that admitted the command.</param>
+/// <param name="Session">Identifies the node that admitted the command, from its start to its stop.</param>
 /// <param name="Sequence">Its number within the session.</param>
 /// <param name="FirstIndex">That node's commit index at admission. Only a later entry can hold the command.</param>
 /// <param name="Command">The bytes for the state machine.</param>
@@ -19,7 +19,7 @@ internal readonly record struct QueuedCommand(ulong Session, ulong Sequence, Log
 
 /// <summary>
 /// Encodes the payload of an <see cref="EntryKind.Command"/> entry, in little-endian order.
-/// Layout: version u8 (3) | stamp u64 | elapsed varint | due varint | level varint | count varint | commands.
+/// Layout: version u8 (3) | stamp u64 | elapsed varint | timer time varint | level varint | count varint | commands.
 /// A command: session u64 | sequence varint | first index varint | length varint | bytes.
 /// Version 2 has no level. It is written at <see cref="FeatureLevel.First"/>, because the first release reads no other
 /// version. Version 4 has an outage varint after the level, and needs <see cref="FeatureLevel.CountedOutages"/>.
@@ -27,8 +27,8 @@ internal readonly record struct QueuedCommand(ulong Session, ulong Sequence, Log
 /// <remarks>
 /// Level is the <see cref="FeatureLevel"/> that all members support. A build that does not know it stops, instead of
 /// applying the entry by other rules. Elapsed is the time in milliseconds since the leader's previous entry or its
-/// election. If due is not 0, the state machine runs, after the commands, what was due at that time on the shard's
-/// clock.
+/// election. The shard's clock is the sum of these times. If the timer time is not 0, the state machine expires, after
+/// the commands, what was due by then on that clock. Outage is the real time that the clock may have missed.
 /// </remarks>
 internal static class EntryPayload
 {

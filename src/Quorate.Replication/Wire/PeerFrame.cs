@@ -28,7 +28,7 @@ internal enum PeerItem : byte
     /// <summary>The progress of a snapshot's receiver.</summary>
     SnapshotProgress = 6,
 
-    /// <summary>The sender knows the receiver by another data directory, and ignores its frames.</summary>
+    /// <summary>The sender has another data directory id on record for the receiver, and ignores its frames.</summary>
     Disowned = 7,
 
     /// <summary>Introduces two members that exchange no Raft messages. Body: 1 to request a reply, or else 0.</summary>
@@ -49,9 +49,7 @@ internal enum PeerItem : byte
     /// </summary>
     OrderedForward = 11,
 
-    /// <summary>
-    /// A forced recovery declared these members lost, and only they get it. Body: n varuint, n x node u64.
-    /// </summary>
+    /// <summary>Tells members that a forced recovery has declared them lost. Body: n varuint, n x node u64.</summary>
     GivenUp = 12,
 
     /// <summary>
@@ -69,9 +67,10 @@ internal enum PeerItem : byte
     Clearance = 15,
 
     /// <summary>
-    /// A <see cref="FactQuestion"/> or its answer. It is sent between standby members, once
+    /// A <see cref="FactQuestion"/>, which asks whether another shard has applied an entry or transaction step that a
+    /// local entry depends on, or its answer. It is sent between standby members, once
     /// <see cref="PlacementTable.DistributesStandby"/> is set. Body: message type u8 | shard varuint | the fact: entry
-    /// u64, transaction step u8, driver u64, sequence u64 | the entry of a denial varuint.
+    /// u64, transaction step u8, driver u64, sequence u64 | in a negative answer, the applied index varuint.
     /// </summary>
     Question = 20,
 
@@ -88,7 +87,9 @@ internal enum PeerItem : byte
 /// <param name="GivenUp">See <see cref="PendingRequests.GivenUp"/>.</param>
 internal readonly record struct ForwardHeader(ShardId Shard, Term Term, ulong Session, ulong GivenUp);
 
-/// <summary>The files of a snapshot that a leader offers to a follower.</summary>
+/// <summary>
+/// The files of a snapshot that a leader offers to a follower. <paramref name="Stream"/> identifies the transfer.
+/// </summary>
 internal sealed record SnapshotOffer(
     ShardId Shard, int Machine, ReplicaId From, ReplicaId To, Term Term, ulong Stream, LogPosition Position,
     ImmutableArray<(string Name, long Length)> Files, ReadOnlyMemory<byte> Manifest);
@@ -124,7 +125,7 @@ internal static class PeerFrame
     public const int HeaderBytes = 8;
 
     private const int MaxFiles = 1_000_000;
-    private const long MaxTime = 1L << 47; // It fits into a stamp, and no sum of times overflows.
+    private const long MaxTime = 1L << 47; // It fits into a timestamp, and no sum of times overflows.
 
     /// <summary>Reads the id of the sender's data directory.</summary>
     public static ulong DirectoryOf(ReadOnlySpan<byte> frame) => BinaryPrimitives.ReadUInt64LittleEndian(frame);
