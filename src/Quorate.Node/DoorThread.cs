@@ -5,8 +5,9 @@ namespace Quorate.Node;
 
 /// <summary>
 /// Thread-local state of a thread of a protocol server (a door). To save context switches, such a thread can run the
-/// node's work for its own requests: an iteration (a turn) of an idle Raft event loop, and the log's fsync. Work that
-/// the thread has claimed but not yet done is called owed.
+/// node's work for its own requests inline: an iteration (a turn) of an idle Raft event loop, and the log's fsync. The
+/// thread claims that work while it submits requests, and runs it afterwards in <see cref="DoOwed"/>. Loop 0, the
+/// system loop, hosts the cluster's metadata and the keyspace <c>default</c>. The other event loops are data loops.
 /// </summary>
 public static class DoorThread
 {
@@ -27,9 +28,10 @@ public static class DoorThread
 
     [ThreadStatic]
 
-    // Data loops (all loops but loop 0, the system loop) to which this thread has posted items without waking them.
+    // The data loops to which this thread has posted items without waking them.
     private static Queue<NodeLoop>? _deferredLoops;
 
+    // The number and total size of the commands submitted since the loop was claimed or its wake-up deferred.
     [ThreadStatic]
     private static int _owedCommands;
 
@@ -40,7 +42,7 @@ public static class DoorThread
     private static bool _runsLoop;
 
     private const int MaxInlineBytes = 128 * 1024;
-    private const int MaxTurns = 16; // Per call of DoOwed, so that busy clients cannot hold the thread forever.
+    private const int MaxTurns = 16; // Per call of RunClaimedWork, so that busy clients cannot hold the thread forever.
 
     /// <summary>
     /// True while the door has more requests ready to submit. The thread then does not claim the system loop's turn, so
@@ -80,7 +82,7 @@ public static class DoorThread
     public static bool IsLent => _beforeWait is not null;
 
     /// <summary>
-    /// True if this thread has taken over work from the node, and must call <see cref="DoOwed"/> soon.
+    /// True if this thread has claimed or deferred work of the node, and must call <see cref="DoOwed"/> soon.
     /// </summary>
     public static bool IsOwing => _owedSync is not null || _owedTurn is not null || _deferredLoops is { Count: > 0 };
 
@@ -97,7 +99,9 @@ public static class DoorThread
     /// </summary>
     internal static bool MayHelp => !_runsLoop && _owedTurn is null;
 
-    /// <summary>Does the work that this thread has taken over. It may wait for the disk, and never throws.</summary>
+    /// <summary>
+    /// Runs the work that this thread has claimed or deferred. It may wait for the disk, and never throws.
+    /// </summary>
     public static void DoOwed()
     {
         for (int turns = 0; IsOwing;)
@@ -130,8 +134,8 @@ public static class DoorThread
         return true;
     }
 
-    // Returns true if the caller may post to this data loop without waking it, because DoOwed will run it or wake it.
-    // Unlike TryOwe, this claims nothing, so another thread may run or wake the loop first.
+    // Returns true if the caller may post to this data loop without waking it, because RunClaimedWork will run it or
+    // wake it. Unlike TryClaim, this claims nothing, so another thread may run or wake the loop first.
     internal static bool TryDefer(NodeLoop loop)
     {
         if (loop.Index == 0 || _beforeWait is null || !MayHelp) { return false; }
@@ -157,7 +161,7 @@ public static class DoorThread
         LeaveLoops();
     }
 
-    // Returns true if this thread takes over the next fsync. It then calls SyncHere or ReleaseClaim.
+    // Returns true if this thread claims the next fsync. It then calls SyncInline or ReleaseClaim.
     internal static bool TryOwe(SyncThread log)
     {
         if (_beforeWait is null || _owedSync is not null) { return false; }

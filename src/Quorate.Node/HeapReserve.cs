@@ -15,8 +15,8 @@ internal static class HeapReserve
     // The collection of a larger heap might last until the other members hold an election.
     private const long MaxLimit = 1L << 30;
 
-    // Requests, flushes and compactions of large values allocate this much between two calls of Keep, which each
-    // iteration of an event loop makes.
+    // Requests, flushes and compactions of large values allocate this much between two checks. Each iteration of an
+    // event loop calls CollectIfNeeded.
     private const long MinReserve = 32L << 20;
 
     private static long _nextCheck = long.MaxValue; // The total of allocated bytes at which the next check is due.

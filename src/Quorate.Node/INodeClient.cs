@@ -14,7 +14,7 @@ namespace Quorate.Node;
 public readonly record struct ProposeResult(RequestOutcome Outcome, ReadOnlyMemory<byte> Reply)
 {
     /// <summary>
-    /// The timings of a request that an event loop completed, if it was slow, failed or is traced; otherwise null.
+    /// The request's timings. Null unless an event loop completed it and it was slow, failed or is traced.
     /// </summary>
     public RequestTimes? Times { get; init; }
 }
@@ -28,7 +28,7 @@ public readonly record struct ProposeResult(RequestOutcome Outcome, ReadOnlyMemo
 public readonly record struct ReadResult(RequestOutcome Outcome, IReadView? View, long Clock = 0)
 {
     /// <summary>
-    /// The timings of a request that an event loop completed, if it was slow, failed or is traced; otherwise null.
+    /// The request's timings. Null unless an event loop completed it and it was slow, failed or is traced.
     /// </summary>
     public RequestTimes? Times { get; init; }
 
@@ -36,7 +36,9 @@ public readonly record struct ReadResult(RequestOutcome Outcome, IReadView? View
     public ServedLevel Served { get; init; }
 }
 
-/// <summary>A command that was in flight when its shard's replica left the node that had accepted it.</summary>
+/// <summary>
+/// A command that was in flight when the node that had accepted it stopped hosting the shard's replica.
+/// </summary>
 /// <param name="Shard">The shard.</param>
 /// <param name="Identity">The ID by which the shard deduplicates the command.</param>
 /// <param name="WasSent">True if the command may already be in the log.</param>
@@ -45,8 +47,9 @@ public sealed record OrphanedProposal(ShardId Shard, CommandIdentity Identity, b
 
 /// <summary>
 /// The interface through which the protocol servers (doors) use the node. A keyspace is a named database of one or more
-/// shards, and each shard is a Raft group. Any thread may call it. Outcomes that a client can expect are returned, not
-/// thrown.
+/// shards, and each shard is a Raft group. The placement map assigns the shards' replicas to members. The standby
+/// region is a set of members that can take over after a disaster. Any thread may call it. Outcomes that a client can
+/// expect are returned, not thrown.
 /// </summary>
 public interface INodeClient
 {
@@ -153,8 +156,8 @@ public interface INodeClient
     string? NotReadyReason => null;
 
     /// <summary>
-    /// Why a restarted member does not serve while the standby region may have taken over, and what the operator should
-    /// do; null if it is not waiting for that reason.
+    /// A message for the operator while a restarted member refuses to serve, because it cannot yet rule out that the
+    /// standby region has taken over. Otherwise null.
     /// </summary>
     string? HoldReason => null;
 
@@ -280,7 +283,9 @@ public interface INodeClient
     /// <summary>This node's state of the volumes, the shards that store large S3 objects as files.</summary>
     INodeVolumes Volumes => throw new NotSupportedException("This member cannot hold volumes.");
 
-    /// <summary>Adds a volume to a keyspace; see <see cref="NodeCore.AddVolume"/>.</summary>
+    /// <summary>
+    /// Adds a volume, which may be erasure-coded, to a keyspace; see <see cref="NodeCore.AddVolume"/>.
+    /// </summary>
     ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded) => new(RequestOutcome.NoShard);
 
     /// <summary>

@@ -6,7 +6,7 @@ namespace Quorate.Node;
 /// <summary>The operations of a forced recovery from quorum loss. They need no quorum, and are thread-safe.</summary>
 public interface IRecoverableNode
 {
-    /// <summary>Reports this member's replicas and the members that it hears from.</summary>
+    /// <summary>Reports this member's replicas and the members that it can reach.</summary>
     Task<RecoverySurvey> SurveyAsync();
 
     /// <summary>Executes one step of a recovery plan.</summary>

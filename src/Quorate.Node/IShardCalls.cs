@@ -35,7 +35,7 @@ public interface IShardCalls
     /// <returns>The result, as for a proposal; null if this node now serves the shard and nothing was done.</returns>
     ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default);
 
-    /// <summary>Asks one particular member, once.</summary>
+    /// <summary>Sends the request to one particular member, without retries.</summary>
     /// <returns>NoShard if the member cannot be reached or does not serve the shard, and nothing happened.</returns>
     ValueTask<ProposeResult> AskMemberAsync(NodeId member, ShardRequest question, CancellationToken stop) =>
         new(new ProposeResult(RequestOutcome.NoShard, default));

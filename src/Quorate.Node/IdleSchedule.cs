@@ -54,7 +54,7 @@ internal sealed class IdleSchedule
     /// <param name="unflushed">The bytes of all memtables.</param>
     public IdleStep Next(TimeSpan cpuTime, long requests, long releases, long unflushed)
     {
-        // If a flush has shrunk the memtables, this second's writes are unknown, so the last verdict stays.
+        // If a flush has shrunk the memtables, this second's writes are unknown, so the previous value is kept.
         if (unflushed >= _unflushed) { _isWriting = unflushed - _unflushed > MaxWrittenBytes; }
         bool isBusy = _isWriting || requests - _requests > MaxRequests || cpuTime - _cpuTime > MaxCpuTime;
         _quietSeconds = isBusy ? 0 : _quietSeconds + 1;
@@ -72,7 +72,7 @@ internal sealed class IdleSchedule
         return hasFlushed && _secondsWithoutWrites == 1 ? IdleStep.FreeBuffers : IdleStep.None;
     }
 
-    /// <summary>Notes that the step <see cref="IdleStep.Collect"/> is done.</summary>
+    /// <summary>Records that the step <see cref="IdleStep.Collect"/> is done.</summary>
     public void Collected() =>
         (_residentAfterCollection, _releasesAtCollection, _peakUnflushed) = (_residentBytes(), _releases, _unflushed);
 

@@ -1,7 +1,7 @@
 namespace Quorate.Node;
 
 /// <summary>
-/// One caller's handle on a lock (the turn) that allows it to run a command that needs much memory. A small heap has
+/// One caller's handle on a lock that allows it to run a command that needs much memory. A small heap has
 /// room for only one such command, whether it is a write on an event loop or a read in a protocol server, so callers
 /// get the lock in order of arrival. An instance is not thread-safe.
 /// </summary>
@@ -11,10 +11,11 @@ internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
 {
     private const long SmallHeapBytes = 1024 * 1024 * 1024;
 
-    // The heap belongs to the process, so all nodes in it share the turn.
+    // The heap belongs to the process, so all nodes in it share the lock.
     private static readonly SemaphoreSlim? HeapGate =
         GC.GetGCMemoryInfo().TotalAvailableMemoryBytes < SmallHeapBytes ? new(1, 1) : null;
 
+    // Null unless this caller holds the lock or is queued for it. It completes when the lock is granted.
     private Task? _claim;
 
     /// <summary>Creates a handle on the process-wide lock. With a heap of 1 GiB or more, it never waits.</summary>
@@ -38,14 +39,16 @@ internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
     /// </summary>
     public static SemaphoreSlim NewGateForLoops() => HeapGate ?? new(1, 1);
 
-    /// <summary>Takes the turn if it is free. Otherwise the caller does not join the queue.</summary>
+    /// <summary>Acquires the lock if it is free. Otherwise the caller does not join the queue.</summary>
     public bool TryTake()
     {
         if (_claim is null && gate?.Wait(0) == true) { _claim = Task.CompletedTask; }
         return gate is null || _claim is { IsCompleted: true };
     }
 
-    /// <summary>Joins the queue, unless the caller is in it. The task ends when the caller has the turn.</summary>
+    /// <summary>
+    /// Joins the queue, unless the caller is in it. The task completes when the caller holds the lock.
+    /// </summary>
     public Task Claim() => gate is null ? Task.CompletedTask : _claim ??= QueueAsync(gate);
 
     /// <summary>Releases the lock. If the caller is still queued, it is released as soon as it is granted.</summary>

@@ -26,13 +26,13 @@ public class MemberClock : TimeProvider
     /// </summary>
     public MemberClock Connections { get; internal init; }
 
-    /// <summary>A monotonic time that is cheap to read, and exact only to a few milliseconds.</summary>
+    /// <summary>A monotonic time that is cheap to read, and accurate only to a few milliseconds.</summary>
     public virtual long Milliseconds => Environment.TickCount64 + SkippedMilliseconds;
 
     /// <summary>How far a test has moved this clock ahead of real time.</summary>
     public long SkippedMilliseconds => Volatile.Read(ref _skipped);
 
-    /// <summary>True from a skip until every shard has applied an entry with the new time.</summary>
+    /// <summary>True from a test's time skip until every shard has applied an entry with the new time.</summary>
     internal bool IsSkipping { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <inheritdoc/>

@@ -93,7 +93,7 @@ public sealed partial class NodeRuntime
         }
         finally
         {
-            _fatal.TrySetResult(error); // Without memory the log line fails too, and the server must still end.
+            _fatal.TrySetResult(error); // The server must end even if logging fails for lack of memory.
         }
     }
 

@@ -35,7 +35,8 @@ public sealed record NodeSurroundings
 /// <summary>
 /// A running node: the threads, links and files around <see cref="NodeCore"/>. It provides I/O and time, and NodeCore
 /// makes all protocol decisions. Stop the protocol servers (doors) first, because their read views must not be used
-/// after the node has stopped.
+/// after the node has stopped. The shards run on one or more event loops. Loop 0, the system loop, hosts the cluster's
+/// metadata and runs the administrative calls.
 /// </summary>
 public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReaderThread, IAsyncDisposable
 {
@@ -81,8 +82,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             try
             {
                 // The session ID identifies this run of the process when commands are deduplicated. The incarnation in
-                // `self` is just as unique, but the handshake reveals it, so the session ID is a separate random
-                // number.
+                // `self` also identifies the run, but the peer handshake reveals it, so the session ID is a separate
+                // random number.
                 _core = NodeCore.Open(
                     Unlock(surroundings.Files?.Invoke(disk.Root) ?? disk),
                     WithDiskCallbacks(options.Node) with
@@ -254,7 +255,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// </summary>
     public Task Disowned => _loops.Disowned;
 
-    /// <summary>Completes if a recovery has declared this member lost. The process must then exit.</summary>
+    /// <summary>
+    /// Completes if a forced recovery from quorum loss has declared this member lost. The process must then exit.
+    /// </summary>
     public Task GivenUp => _loops.GivenUp;
 
     /// <inheritdoc cref="NodeCore.GivenUpMembers"/>
@@ -672,6 +675,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         return new ReadResult(RequestOutcome.Stopping, null);
     }
 
+    // Starts a ReadIndex round in the background, so that later reads can still be served locally.
     private void Renew(ShardId shard) => Post(core => core.Renew(shard));
 
     // Runs an action on the system loop (loop 0). Returns false if that loop has ended.

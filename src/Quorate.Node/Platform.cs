@@ -23,7 +23,9 @@ internal static class Platform
     [SupportedOSPlatformGuard("windows")]
     public static bool IsWindows => OperatingSystem.IsWindows();
 
-    /// <summary>True on Linux, the only system on which durability is tested. Also in the portable mode.</summary>
+    /// <summary>
+    /// True on Linux, the only system on which durability is tested. The portable mode does not change it.
+    /// </summary>
     public static bool IsLinux => OperatingSystem.IsLinux();
 
     /// <summary>True if the server can run here.</summary>
@@ -33,7 +35,7 @@ internal static class Platform
     public static string Name => IsWindows ? "windows" : OperatingSystem.IsMacOS() ? "darwin" : "linux";
 
     /// <summary>
-    /// The constants of the C library. On Windows they are those of Linux, which equal no Windows error.
+    /// The constants of the C library. Windows uses those of Linux, which match none of its error codes.
     /// </summary>
     public static UnixNumbers Numbers => OperatingSystem.IsMacOS() ? UnixNumbers.MacOS : UnixNumbers.Linux;
 
@@ -186,7 +188,10 @@ internal sealed class UnixNumbers
     /// <summary>CLOCK_THREAD_CPUTIME_ID.</summary>
     public int ThreadClock { get; private init; }
 
-    /// <summary>The clock that counts sleep: CLOCK_BOOTTIME on Linux, and CLOCK_MONOTONIC on macOS.</summary>
+    /// <summary>
+    /// The clock that keeps running while the machine is suspended: CLOCK_BOOTTIME on Linux, and CLOCK_MONOTONIC on
+    /// macOS.
+    /// </summary>
     public int BootClock { get; private init; }
 
     /// <summary>RLIMIT_NOFILE.</summary>

@@ -18,8 +18,9 @@ public sealed class ProposalBuffers
     public ProposalOrder? Order { get; set; }
 
     /// <summary>
-    /// Decides whether a reply above 64 KiB is copied, given its size. If not, the outcome is Unknown. The node calls
-    /// it on its own thread, so it must not block. Null: every reply is copied.
+    /// Gets the size of a reply above 64 KiB, and returns whether the caller has memory for it. If not, the reply is
+    /// dropped and the outcome is Unknown. The node calls it on its own thread, so it must not block. Null: every reply
+    /// is copied.
     /// </summary>
     public Func<int, bool>? AdmitsReply { get; init; }
 

@@ -5,8 +5,8 @@ namespace Quorate.Node;
 
 /// <summary>
 /// When a request reached each stage on this node, as non-decreasing values of <see cref="Stopwatch.GetTimestamp"/>.
-/// Only slow and failed requests get one, unless tracing is on. The entry's index identifies the request on all
-/// members.
+/// Only slow and failed requests get such a record, unless tracing is on. The entry's index identifies the request on
+/// all members.
 /// </summary>
 /// <param name="Entry">The log entry that held the command; zero if there is none or it is unknown.</param>
 /// <param name="Asked">When a protocol server submitted the request.</param>

@@ -6,7 +6,7 @@ namespace Quorate.Node;
 /// <remarks>
 /// By default, the runtime allows the heap three quarters of that memory, and lets garbage grow to that size. Table
 /// blocks and memtables lie outside the heap, and the kernel kills a process that exceeds its container's limit. The
-/// heap therefore gets only what they leave, which makes the runtime collect garbage earlier.
+/// heap is therefore limited to the memory that remains after them, which makes the runtime collect garbage earlier.
 /// </remarks>
 internal static class ServerMemory
 {

@@ -37,7 +37,9 @@ internal static class ServerThreads
     // runtime's timers, sockets and signals; and password verification.
     private static int FixedThreads => 24 + Cores + (Jobs - MinJobs) + LoopsFor(Cores) - 1;
 
-    /// <summary>The maximum number of threads in one group that serves sockets.</summary>
+    /// <summary>
+    /// The maximum number of threads in one socket group, a pool of threads that serves client sockets.
+    /// </summary>
     public static int MaxAtSockets { get; private set; } = PerCore * Cores;
 
     /// <summary>

@@ -4,8 +4,8 @@ using Quorate.Replication;
 namespace Quorate.Node;
 
 /// <summary>
-/// Queries about the placement of replicas. They distinguish a member to which a shard is not assigned from one that is
-/// still waiting for its replica.
+/// Queries about the placement map, which assigns the shards' replicas to members. They distinguish a member to which a
+/// shard is not assigned from one that is still waiting for its replica.
 /// </summary>
 public static class ShardLocation
 {
@@ -18,8 +18,8 @@ public static class ShardLocation
 
     /// <summary>
     /// Returns the metadata shard, which a member must be able to read before it reports that a keyspace does not
-    /// exist. While the member catches up after its start, this returns an ID that no shard has, so that it cannot
-    /// report that yet.
+    /// exist. While the member catches up after its start, its list of keyspaces may be incomplete. This then returns
+    /// an invalid shard ID, so that the read fails.
     /// </summary>
     public static ShardId ShardOfUnknown(this INodeClient node)
     {
@@ -27,7 +27,9 @@ public static class ShardLocation
         return node.IsCatchingUp ? default : node.ClusterShard;
     }
 
-    /// <summary>True if this member belongs to the standby region, according to its own placement map.</summary>
+    /// <summary>
+    /// True if this member belongs to the standby (disaster recovery) region, according to its own placement map.
+    /// </summary>
     public static bool IsStandby(this INodeClient node)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -41,14 +43,14 @@ public static class ShardLocation
         return new(node.PlacementMap ?? PlacementTable.Empty, node.Keyspaces);
     }
 
-    /// <summary>True if other members hold the shard and this one does not, as far as it knows.</summary>
+    /// <summary>True if other members host the shard and this one does not, as far as it knows.</summary>
     public static bool SeemsElsewhere(this INodeClient node, ShardId shard)
     {
         ArgumentNullException.ThrowIfNull(node);
         return node.HoldersOf(shard) is { Count: > 0 } holders && !holders.Contains(node.Node);
     }
 
-    /// <summary>True if this member has links to a quorum of the members that hold the shard.</summary>
+    /// <summary>True if this member has links to a quorum of the members that host the shard.</summary>
     public static bool ReachesQuorumOf(this INodeClient node, ShardId shard)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -63,7 +65,7 @@ public static class ShardLocation
         return node.Keyspaces.Find(shard)?.AllShards ?? [shard];
     }
 
-    /// <summary>True if all members that held the shard have left the cluster.</summary>
+    /// <summary>True if all members that hosted the shard have left the cluster.</summary>
     public static bool IsVacant(this INodeClient node, ShardId shard)
     {
         ArgumentNullException.ThrowIfNull(node);

@@ -31,7 +31,10 @@ public sealed class DataKeys
     /// <summary>The master key that a rotation has just replaced; null if there was no rotation.</summary>
     public ulong? ReplacedMaster { get; internal init; }
 
-    /// <summary>True if the master key is stored in the directory, which then counts as not encrypted.</summary>
+    /// <summary>
+    /// True if a development server generated the master key and stored it in the directory. Such a key protects
+    /// nothing, so the directory counts as not encrypted.
+    /// </summary>
     public bool IsThrowaway { get; internal init; }
 
     /// <summary>The data keys, oldest first. New files use the last one.</summary>

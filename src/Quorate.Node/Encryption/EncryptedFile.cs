@@ -5,7 +5,9 @@ using Quorate.Core;
 namespace Quorate.Node.Encryption;
 
 /// <summary>
-/// A file that is written once, in order, and encrypted in pages (DESIGN.md). Any number of threads may read it.
+/// A file that is written once, in order, and encrypted in pages (DESIGN.md). A 4 KiB header identifies its key. Each
+/// page stores an AES-GCM nonce and tag before its ciphertext, and its number is the associated data. Any number of
+/// threads may read it.
 /// </summary>
 /// <remarks>
 /// A read that meets a damaged page throws <see cref="CorruptFileException"/> with the offset of that page's plaintext.

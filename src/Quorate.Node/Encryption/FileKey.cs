@@ -2,7 +2,10 @@ using System.Security.Cryptography;
 
 namespace Quorate.Node.Encryption;
 
-/// <summary>An AES-256-GCM key. Its output is the nonce, the tag and the ciphertext. Thread-safe.</summary>
+/// <summary>
+/// An AES-256-GCM key. Its output is the nonce, the tag and the ciphertext. The <c>context</c> parameters are GCM's
+/// associated data. Thread-safe.
+/// </summary>
 /// <param name="reference">What a file stores so that the key can be derived again.</param>
 /// <param name="secret">The key.</param>
 internal sealed class FileKey(byte[] reference, byte[] secret) : IDisposable
@@ -27,7 +30,7 @@ internal sealed class FileKey(byte[] reference, byte[] secret) : IDisposable
         Return(aes);
     }
 
-    /// <summary>Returns false for a wrong tag. The plaintext may take exactly the place of the ciphertext.</summary>
+    /// <summary>Returns false for a wrong tag. The plaintext may be decrypted in place.</summary>
     public bool TryDecrypt(ReadOnlySpan<byte> stored, ReadOnlySpan<byte> context, Span<byte> plain)
     {
         AesGcm aes = Rent();

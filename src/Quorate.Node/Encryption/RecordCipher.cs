@@ -2,7 +2,10 @@ using Quorate.Core;
 
 namespace Quorate.Node.Encryption;
 
-/// <summary>Stores a record as the reference of its key, the nonce, the tag and the ciphertext.</summary>
+/// <summary>
+/// Encrypts the records of the write-ahead log or of a manifest with AES-GCM. A stored record consists of a key
+/// reference (from which its key is derived again), the nonce, the tag and the ciphertext.
+/// </summary>
 internal sealed class RecordCipher(DataKeys keys, RecordFile file) : IRecordCipher
 {
     // A key is replaced after 4 GiB. That is at most 2^26 records, far below GCM's limit of 2^32 random nonces.

@@ -27,7 +27,7 @@ internal sealed class DirectoryMonitor(string root, NodeCore core, WriteAheadLog
     private IEnumerator<RequiredFile>? _pass;
     private volatile bool _isDisposed;
 
-    /// <summary>Checks the log, and the next files of the replicas. Called once a second.</summary>
+    /// <summary>Checks the log, and the next batch of the replicas' files. Called once a second.</summary>
     public void Check()
     {
         lock (_gate)

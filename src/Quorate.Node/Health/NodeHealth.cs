@@ -8,6 +8,7 @@ namespace Quorate.Node.Health;
 /// <summary>Collects the problems of a node. It reads only memory, so it answers while the disk hangs.</summary>
 internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceMonitor space, Supervisor tasks, INodeLog log)
 {
+    // For each event loop: its iteration (turn) count at the last check, and the seconds since that count changed.
     private readonly (long Turns, int Seconds)[] _progress = new (long, int)[loops.All.Length];
     // The longest time for which an event loop has made no progress. It counts checks instead of reading a clock, so a
     // suspended process does not look stalled.

@@ -18,13 +18,13 @@ public sealed record TaskFailures(string Name, long Count, string LastError, boo
 /// trusted after a failure. They end the node with a <see cref="FatalError"/>.
 /// </remarks>
 /// <param name="log">Receives the failures, at most one per task every ten seconds.</param>
-/// <param name="time">Measures the pauses.</param>
+/// <param name="time">The clock for backoffs and periodic actions.</param>
 public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
 {
-    /// <summary>The pause after a first failure.</summary>
+    /// <summary>The backoff after a first failure.</summary>
     public static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The maximum pause.</summary>
+    /// <summary>The maximum backoff.</summary>
     public static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(30);
 
     /// <summary>How long a restarted task must run without a failure before it counts as healthy.</summary>

@@ -2,9 +2,9 @@ using Quorate.Core;
 
 namespace Quorate.Node.Loop;
 
-// Records when a shard's latest entries were appended, synced, committed and applied on this node. The ring grows when
-// many entries are uncommitted, and when a caller first asks for the times of an entry. Only the shard's event loop
-// uses it.
+// Records when a shard's latest entries were appended, synced, committed and applied on this node. The timestamps are
+// in a ring buffer, which grows when many entries are uncommitted, and when a caller first asks for the times of an
+// entry. Only the shard's event loop uses it.
 internal sealed class EntryTimes
 {
     public const int MaxInFlight = 1024;
@@ -12,7 +12,8 @@ internal sealed class EntryTimes
     // The ring's size once it is queried: half a second of a busy shard, in 128 KiB.
     public const int Remembered = 4096;
 
-    // The length is a power of two. The ring has the stamps of the last entries up to _logged, at index modulo length.
+    // The length is a power of two. The ring has the stamps of the last entries up to _appended, at index modulo
+    // length.
     private Stamps[] _ring = new Stamps[16];
 
     // The last index that was stamped at each stage. A truncation lowers the first two, and the others never fall.
@@ -53,7 +54,7 @@ internal sealed class EntryTimes
     public Stamps Of(LogIndex entry) =>
         entry != LogIndex.Zero && entry.Value <= _logged && _logged - entry.Value < (ulong)_ring.Length ? At(entry.Value) : default;
 
-    // Returns the first index after `before` that fits into the ring. A snapshot may skip millions of indexes.
+    // Returns the first index after `previous` that fits into the ring. A snapshot may skip millions of indexes.
     private ulong First(ulong before, ulong now) => Math.Max(before + 1, now >= (ulong)_ring.Length ? now - (ulong)_ring.Length + 1 : 1);
 
     private ref Stamps At(ulong index) => ref _ring[index & (ulong)(_ring.Length - 1)];

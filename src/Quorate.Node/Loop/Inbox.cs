@@ -27,9 +27,9 @@ internal readonly record struct InboxItem(
 
 /// <summary>
 /// The work queue of one event loop. Any thread may post, and each iteration of the loop (a turn) takes all items at
-/// once. The inbox also decides which thread runs the loop: its own thread, or a helper, which is a posting thread that
-/// runs the idle loop itself to save a wake-up. No thread runs it while it is paused, so that the system loop (loop 0)
-/// can access its replicas.
+/// once. The inbox also decides which thread runs the loop: its own thread (the owner), or a posting thread that claims
+/// the idle loop and runs the turn inline, which saves a wake-up. A loop can also be paused, so that loop 0 (the system
+/// loop) can access its replicas. No thread runs it then.
 /// </summary>
 /// <remarks>
 /// Requests are limited here, and frames by their links. All other items are limited by what the loop has started.
@@ -42,21 +42,21 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     private readonly object _gate = new();
     private readonly InboxLimits _limits = new(maxRequests, maxRequestBytes);
 
-    // Posts append to _filling, which has _count items. The current turn reads _taken, which has _takenCount.
+    // Posts append to _incoming, which has _count items. The current turn reads _taken, which has _takenCount.
     private InboxItem[] _filling = new InboxItem[256];
     private InboxItem[] _taken = new InboxItem[256];
     private int _count;
     private int _takenCount;
 
-    // Invariant: at most one thread runs the loop, so _loopRuns and _isHelped are never both true. A thread becomes the
-    // helper only while _loopSleeps, and the loop's thread waits in Take until there is no helper.
+    // Invariant: at most one thread runs the loop, so _ownerRuns and _runsInline are never both true. Another thread
+    // can claim the loop only while _ownerSleeps, and the owner waits in Take until that claim has ended.
     private bool _loopRuns;
     private bool _isHelped;
-    private bool _loopSleeps; // The loop's thread waits in Take for items, and no post has woken it yet.
-    private bool _isLoopNeeded; // The loop's own thread runs the next turn, so no thread may become the helper.
-    private bool _mustPause; // From TryPause until Resume. No turn begins meanwhile, unless _isTurnOwed.
+    private bool _loopSleeps; // The owner waits in Take for items, and no post has woken it yet.
+    private bool _isLoopNeeded; // The owner must run the next turn, so no other thread may claim it.
+    private bool _mustPause; // From TryPause until Resume. No turn begins meanwhile, unless _needsTurnAfterPause.
     private bool _isTurnOwed; // The loop gets one turn after each pause, so repeated pauses cannot starve it.
-    private bool _owesPauseNotice; // TryPause has failed, and Paused has not been called yet.
+    private bool _owesPauseNotice; // TryPause has failed, and OnPaused has not been called yet.
     private volatile bool _isClosed; // Never becomes false again.
 
     /// <summary>Maps a shard to the first shard of its keyspace.</summary>
@@ -78,7 +78,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         get { lock (_gate) { return _limits.Waiting; } }
     }
 
-    /// <summary>True if a helper can handle the waiting items sooner than the loop's thread would wake up.</summary>
+    /// <summary>True if the inline thread can handle the waiting items sooner than the owner would wake up.</summary>
     public bool HasFewItems
     {
         get { lock (_gate) { return !_mustPause && (_count is 1 or 2 || (_count > 0 && DoorThread.IsLent)); } }
@@ -141,8 +141,8 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     /// <summary>
     /// Posts this loop's durable log batches, and returns true if the caller must run the turn. The sync thread runs it
     /// only for a small batch, because it should sync the next ones while a large one is applied. The size limit is
-    /// higher if <paramref name="hasTime"/> is true, which means that no batch waits for an fsync and the turn is
-    /// likely to apply nothing.
+    /// higher if <paramref name="hasTime"/> is true, which means that no batch waits for an fsync and the member has
+    /// peers. The turn then often only sends an acknowledgement.
     /// </summary>
     public bool PostPersisted(List<LogBatch> batches, int loop, bool mayHelp, bool isDeferred, bool hasTime)
     {
@@ -164,7 +164,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     }
 
     /// <summary>
-    /// Posts a peer's frame. Returns true if the caller must run the turn, which needs a small frame.
+    /// Posts a peer's frame. Returns true if the caller must run the turn inline. That happens only for small frames.
     /// </summary>
     public bool PostFrame(in InboxItem item, bool mayHelp)
     {
@@ -192,7 +192,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
-    /// <summary>Takes all waiting items. Only the current helper may call it.</summary>
+    /// <summary>Takes all waiting items. Only the thread that has claimed the loop may call it.</summary>
     public ReadOnlySpan<InboxItem> TakeToHelp()
     {
         lock (_gate)
@@ -202,7 +202,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
-    /// <summary>Ends the caller's role as helper. The loop's thread continues if any work is left.</summary>
+    /// <summary>Releases the caller's claim on the loop. The owner continues if any work is left.</summary>
     public void EndHelp(bool hasMore)
     {
         lock (_gate)
@@ -233,7 +233,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
                     Monitor.Wait(_gate, timeoutMilliseconds);
                     _loopSleeps = false;
                 }
-                while (_isHelped && !_isClosed); // A helping thread runs the due ticks too.
+                while (_isHelped && !_isClosed); // An inline turn runs the due ticks too.
             }
 
             while (_isHelped || (_mustPause && !_isTurnOwed)) { Monitor.Wait(_gate); }
@@ -279,7 +279,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
-    // Paused posts to the system loop's inbox while this lock is held. The system loop never pauses, so the locks are
+    // OnPaused posts to the system loop's inbox while this lock is held. The system loop never pauses, so the locks are
     // never taken in the opposite order.
     private void NoticePause()
     {
@@ -300,7 +300,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         return _taken.AsSpan(0, _takenCount);
     }
 
-    // A thread helps only a loop that sleeps with nothing to do, so that it saves a wake-up and overtakes nothing.
+    // Claims the loop only if it sleeps with an empty inbox. That saves a wake-up and overtakes no item.
     private bool TryBeginHelp() => _count == 0 && TryTakeLoop();
 
     private bool TryTakeLoop()

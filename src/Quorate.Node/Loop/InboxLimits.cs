@@ -4,9 +4,10 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /// <summary>
-/// Limits the requests that wait in an inbox. The system shards (the cluster's metadata and the keyspace
-/// <c>default</c>) have one budget, and all other shards share a second one. Once that is three quarters full, each
-/// keyspace may add only a sixteenth of it, so that one keyspace cannot lock out the others.
+/// Limits the requests that wait in an event loop's queue (its inbox). The system shards (the cluster's metadata and
+/// the keyspace <c>default</c>) have one budget, and all other shards share a second one. The last quarter of the
+/// second budget is a reserve. There, each keyspace may use only a sixteenth of the budget, so that one keyspace cannot
+/// lock out the others.
 /// </summary>
 internal sealed class InboxLimits(int maxRequests, long maxBytes)
 {

@@ -4,14 +4,14 @@ namespace Quorate.Node.Loop;
  * Chooses the thread that runs the continuation of a completed request, if its caller only writes a reply
  * (DoorThread.Caller).
  *
- * A thread that runs an iteration (a turn) of an event loop in place of the loop's own thread (NodeLoop.Help) runs such
- * continuations itself after it has released the loop, so no other thread need wake up. A protocol server's thread
- * (DoorThread.IsLent) keeps up to 64, because its job is to serve clients. Any other thread keeps only the first, and
- * the thread pool runs the rest in parallel. If such a thread completes several writes, all their replies go to the
- * pool in groups.
+ * A thread may run an iteration (a turn) of an event loop inline, in place of the loop's own thread. It then keeps such
+ * continuations, and runs them after it has released the loop, so no other thread need wake up. A protocol server's
+ * (door's) thread keeps up to 64, because its job is to serve clients. Any other thread keeps only the first, and the
+ * thread pool runs the rest in parallel. If one of those other threads completes several writes, all their replies go
+ * to the pool in groups. A group is one work item of up to 32 replies.
  *
  * A reply may have to read from the disk, and a peer's reader or the sync thread should not wait for that. After one
- * such wait, these threads leave the replies to reads to the pool for a second.
+ * such wait, the thread pool runs the read replies in place of these threads for one second.
  */
 internal static class InlineReplies
 {
@@ -27,12 +27,14 @@ internal static class InlineReplies
     [ThreadStatic]
     private static bool _isHelping;
 
+    // The replies that this thread is running now; null outside RunReplies.
     [ThreadStatic]
     private static List<IThreadPoolWorkItem>? _running;
 
     [ThreadStatic]
     private static int _next; // The index in _running of the next item to run.
 
+    // The replies that this thread has kept, and will run in EndInline.
     [ThreadStatic]
     private static List<IThreadPoolWorkItem>? _completed;
 
@@ -42,6 +44,7 @@ internal static class InlineReplies
     [ThreadStatic]
     private static bool _isInTurn;
 
+    // The group of write replies that the current turn is filling.
     [ThreadStatic]
     private static Group? _group;
 
@@ -55,8 +58,8 @@ internal static class InlineReplies
         _isHelping = true;
     }
 
-    // Returns true if this thread keeps the reply, which EndHelp then runs. `mayRead` says that the reply reads a view.
-    // `readsDisk` says that it will probably wait for the disk, so it is not queued behind other replies.
+    // Returns true if this thread keeps the reply, which EndInline then runs. `mayRead` says that the reply reads a
+    // view. `readsDisk` says that it will probably wait for the disk, so it is not queued behind other replies.
     public static bool TryKeep(IThreadPoolWorkItem completed, bool mayRead, bool readsDisk = false)
     {
         if (!_isHelping) { return false; }

@@ -4,9 +4,10 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /*
- * Schedules background jobs on `threads` + 1 threads. Jobs of the system shards (the cluster's metadata and the
- * keyspace `default`) go first. The other keyspaces are served round-robin, on at most `threads` threads. If that is
- * more than one, their compactions leave one of them free for flushes. Not thread-safe.
+ * Schedules background jobs (flushes, compactions and snapshot files) on `threads` + 1 threads. Jobs of the system
+ * shards (the cluster's metadata and the keyspace `default`) go first. The other keyspaces are served round-robin, on
+ * at most `threads` threads. If that is more than one, their compactions leave one of them free for flushes. Not
+ * thread-safe.
  */
 internal sealed class JobQueue(int threads)
 {

@@ -2,8 +2,8 @@ namespace Quorate.Node.Loop;
 
 /*
  * A rate limiter for the writes of compactions, like RocksDB's RateLimiter. A thread runs a job through Run, and each
- * file write on that thread then waits in Take. The job that preallocates log segments is limited too. Flushes and the
- * log's own writes are never limited.
+ * file write on that thread then waits in Acquire. The job that preallocates log segments is limited too. Flushes and
+ * the log's own writes are never limited.
  */
 internal sealed class JobRateLimiter : IDisposable
 {
@@ -16,6 +16,7 @@ internal sealed class JobRateLimiter : IDisposable
     private readonly object _gate = new();
     private readonly RateTuner _tuner;
     private readonly LatencyCounter _syncs;
+    // Returns how far flushes and compactions are behind; see RateSample.Pressure.
     private readonly Func<int> _pressure;
     // The count and total ticks of the log's fsyncs at the last sample.
     private readonly long[] _lastSyncs = new long[2];

@@ -8,9 +8,9 @@ namespace Quorate.Node.Loop;
 
 /// <summary>
 /// The event loop that runs one <see cref="ShardLoop"/>. Each iteration (a turn) takes all items from the inbox, runs
-/// the due Raft ticks, passes the items to the ShardLoop and flushes its output. The loop's own thread runs the turn
-/// or, while that thread sleeps, a helper: the thread that posts the work. Loop 0 is the system loop, which has the
-/// cluster's metadata and the keyspace <c>default</c>. The others are data loops.
+/// the due Raft ticks, passes the items to the ShardLoop and flushes its output. The loop's own thread runs the turn.
+/// While that thread sleeps, the thread that posts work may run the turn inline instead. Loop 0 is the system loop,
+/// which has the cluster's metadata and the keyspace <c>default</c>. The others are data loops.
 /// </summary>
 internal sealed class NodeLoop : INodeHost
 {
@@ -18,7 +18,8 @@ internal sealed class NodeLoop : INodeHost
     public const int StallSeconds = 5;
 
     private const int MaxDoorThreadTurns = 8;
-    private const int TurnsPerSample = 13; // For CPU time. A prime, because turns repeat in short cycles.
+    // CPU time is measured in one of this many turns. It is a prime, because turns repeat in short cycles.
+    private const int TurnsPerSample = 13;
     private const int TicksAfterJob = 10; // A finished background job often starts another at a later tick.
 
     private readonly NodeLoops _loops;
@@ -35,7 +36,7 @@ internal sealed class NodeLoop : INodeHost
     private long _stallsAt = long.MaxValue; // When the loop counts as stalled, in Environment.TickCount64.
     private long _cpuTicks;
     private TimeSpan _owedSleep;
-    private int _jobTicks; // The remaining ticks of TicksAfterJob, during which an idle loop may not delay ticks.
+    private int _jobTicks; // Counts down from TicksAfterJob. Until it is 0, even an idle loop runs each tick on time.
 
     public NodeLoop(NodeLoops loops, int index, NodeRuntimeOptions options, LargeCommandTurn largeTurn)
     {

@@ -53,8 +53,10 @@ internal sealed class NodeLoops : IPeerReceiver
 
     public ConcurrentDictionary<ShardId, ShardStatus> Statuses { get; } = new();
 
+    // Completes if a peer ignores this node, because it knew the node with another data directory.
     public Task Disowned => _disowned.Task;
 
+    // Completes if a forced recovery from quorum loss has declared this member lost.
     public Task GivenUp => _givenUp.Task;
 
     public bool HasFailed => System.Context.HasFailed;
@@ -110,7 +112,9 @@ internal sealed class NodeLoops : IPeerReceiver
     public void JobDone(NodeJob job, Exception? failure) =>
         All[job.Loop].Inbox.Post(new(InboxKind.JobDone, job, failure));
 
-    /// <summary>Returns durable batches to their loops. The system loop comes last, as the caller may run it.</summary>
+    /// <summary>
+    /// Returns durable batches to their loops. The system loop comes last, as the caller may run it inline.
+    /// </summary>
     public void Persisted(List<LogBatch> batches)
     {
         uint loops = 0;

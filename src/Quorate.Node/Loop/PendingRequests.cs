@@ -50,8 +50,8 @@ internal sealed class PendingList
 /*
  * A proposal in flight. Each request is its own value-task source, so it is one object and needs no Task. Either the
  * loop or the caller's cancellation completes it, whichever comes first. Continuations never run inside the event loop.
- * They run on the thread pool or, if they only write a reply, on a thread that has just run the loop in place of the
- * loop's own (InlineReplies).
+ * They run on the thread pool or, if they only write a reply, on a thread that has just run an iteration of the loop
+ * inline (InlineReplies).
  *
  * The object is reused once its caller has taken the result, but only if nothing else can refer to it: the loop has
  * completed it, no queue of NodeCore holds it (IsHeld), and its cancellation callback was unregistered before it began.
@@ -134,7 +134,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     }
 
     // Forwards the command to another member, and returns whether it was applied. Ordered commands go one at a time,
-    // each after its predecessor was applied. This object is not reused, because the departed replica may still refer
+    // each after its predecessor was applied. This object is not reused, because the removed replica may still refer
     // to it.
     private async Task<bool> ForwardAsync(
         Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>> elsewhere, OrphanedProposal command,

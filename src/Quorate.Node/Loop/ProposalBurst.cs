@@ -1,9 +1,9 @@
 namespace Quorate.Node.Loop;
 
 /// <summary>
-/// Holds the proposals that a thread reads from a connection in one pass, and posts them together. The event loop can
-/// then batch them into one log entry. If they were posted one by one, it would start to replicate the first of them
-/// alone.
+/// Buffers the proposals that a thread reads from a connection in one pass, and posts them together to an event loop's
+/// queue (its inbox). The event loop can then batch them into one log entry. If they were posted one by one, it would
+/// start to replicate the first of them alone.
 /// </summary>
 internal static class ProposalBurst
 {
@@ -14,7 +14,7 @@ internal static class ProposalBurst
     private static List<PendingProposal>? _held;
 
     [ThreadStatic]
-    private static Inbox? _inbox; // The destination of the held proposals. Null if there are none.
+    private static Inbox? _inbox; // The destination of the buffered proposals. Null if there are none.
 
     /// <summary>True if this thread is between <see cref="Begin"/> and <see cref="End"/>.</summary>
     public static bool IsOpen => _isOpen;
@@ -30,27 +30,27 @@ internal static class ProposalBurst
     }
 
     /// <summary>
-    /// Holds a proposal until the end of the pass. Returns false if the caller must post it instead, which never
-    /// overtakes a held proposal.
+    /// Buffers a proposal until the end of the pass. Returns false if the caller must post it instead. Any buffered
+    /// proposals have then been posted, so their order is kept.
     /// </summary>
     public static bool TryHold(NodeLoop loop, PendingProposal proposal)
     {
         if (!_isOpen) { return false; }
 
-        // Only proposals for loop 0 are held; the other loops batch through DoorThread.TryDefer. A proposal with a
-        // ProposalOrder is not held either: if the inbox refuses it, its sequence must be marked as broken before the
-        // next command is proposed.
+        // Only proposals for event loop 0 are buffered; the other loops batch through DoorThread.TryDeferWake. A
+        // proposal with a ProposalOrder is not buffered either: if the inbox refuses it, its sequence must be marked as
+        // broken before the next command is proposed.
         bool mayHold = loop.Index == 0 && proposal.Order is null;
         if (!mayHold || _inbox != loop.Inbox) { Post(); }
 
-        // A single request is not held, so that its thread can run the idle loop itself.
+        // A single request is not buffered, so that its thread can run the idle loop itself.
         if (!mayHold || (_inbox is null && !DoorThread.HasMore)) { return false; }
         _inbox = loop.Inbox;
         (_held ??= []).Add(proposal);
         return true;
     }
 
-    /// <summary>Posts the proposals that are held so far.</summary>
+    /// <summary>Posts the proposals that are buffered so far.</summary>
     public static void Post()
     {
         if (_inbox is not { } inbox || _held is not { } held) { return; }

@@ -36,7 +36,7 @@ internal sealed class RateTuner(TimeSpan target)
     private const double Headroom = 1.25;
     private const int UsualPressure = 300; // The pressure normally reaches 250 before each compaction of level 0.
 
-    // The ceiling grows by its base value for each such step above UsualPressure.
+    // The ceiling grows by its base value for each such step above NormalPressure.
     private const double PressurePerMultiple = 50;
 
     private long _rate = MinCeiling;

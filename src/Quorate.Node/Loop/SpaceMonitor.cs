@@ -7,10 +7,10 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /*
- * Measures the disk's free bytes and inodes, once a second and as the log grows. Below the reserve, most commands are
- * refused, so that the log can still close segments and flushes can still finish. They are accepted again once the free
- * space is 25% above the reserve, so that the state does not flap. The keyspace `default` may use half of the reserve,
- * so it stays writable for longer when another keyspace fills the disk.
+ * Measures the disk's free bytes and inodes, once a second and as the log grows. When free space falls below a
+ * configured reserve, most commands are refused, so that the log can still close segments and flushes can still finish.
+ * They are accepted again once the free space is 25% above the reserve, so that the state does not flap. The keyspace
+ * `default` may use half of the reserve, so it stays writable for longer when another keyspace fills the disk.
  */
 internal sealed class SpaceMonitor : IDisposable
 {
@@ -28,9 +28,10 @@ internal sealed class SpaceMonitor : IDisposable
     private long _totalBytes;
     private long _usableBytes = -1;
     private long _freeInodes = -1;
+    // How many more files volumes may create before the free inodes are measured again.
     private long _filesBeforeCheck;
     private long _writtenBytes; // Written to the log since the last measurement that the log triggered.
-    private long _admittedBytes; // The same for volumes, the shards that store large S3 objects as files.
+    private long _admittedBytes; // The same for writes to volumes, the shards that store large S3 objects as files.
     private volatile bool _isDisposed;
     private volatile bool _isNearlyFull;
     private volatile bool _isFullForDefault;

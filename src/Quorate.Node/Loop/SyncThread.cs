@@ -23,11 +23,12 @@ internal sealed class SyncThread
 
     private static readonly TimeSpan QuickSync = TimeSpan.FromMilliseconds(0.5);
 
-    private static readonly TimeSpan ShrinkPeriod = TimeSpan.FromSeconds(15); // See WriteAheadLog.EndPeriod.
+    // The minimum interval between two calls of WriteAheadLog.EndPeriod.
+    private static readonly TimeSpan ShrinkPeriod = TimeSpan.FromSeconds(15);
 
     private const int MaxDoorThreadTurns = 16; // After that, a door's thread returns to its clients.
 
-    private const int SyncsPerSample = 7;
+    private const int SyncsPerSample = 7; // CPU time is measured for one of this many fsyncs.
 
     private readonly object _gate = new();
     private readonly WriteAheadLog _log;
@@ -38,10 +39,10 @@ internal sealed class SyncThread
     private readonly Thread _thread;
     private readonly LogQueue _waiting;
     private readonly List<LogBatch> _taken = new(8);
-    private bool _sleeps; // The sync thread waits in Take, and no post has woken it yet.
+    private bool _sleeps; // The sync thread waits in WaitForWork, and no post has woken it yet.
 
-    // Invariant: one thread at a time uses _log and _taken. That is a door's thread while this is true, and otherwise
-    // the sync thread. It becomes true only while _sleeps, and only the claiming thread resets it.
+    // Invariant: one thread at a time uses _log and _currentBatches. That is a door's thread while this is true, and
+    // otherwise the sync thread. It becomes true only while _isSleeping, and only the claiming thread resets it.
     private bool _isClaimed;
     private bool _isStopping;
     private bool _mustPrepare = true; // The next segment must be prepared even if no batch arrives.
@@ -119,7 +120,7 @@ internal sealed class SyncThread
         }
     }
 
-    // Writes and syncs the log on a door's thread, which has claimed the work with DoorThread.TryOwe. It also handles
+    // Writes and syncs the log on a door's thread, which has claimed the work with DoorThread.TryClaim. It also handles
     // the batches that arrive meanwhile, for a limited number of rounds.
     public void SyncHere()
     {

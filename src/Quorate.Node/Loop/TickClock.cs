@@ -4,12 +4,12 @@ namespace Quorate.Node.Loop;
 
 /*
  * Converts monotonic time into Raft ticks. After a pause, such as a suspended process or an overloaded machine, only a
- * few ticks are made up and the rest are skipped. Otherwise the node would see its election timeout pass before it read
- * the messages in its sockets, and would start a needless election.
+ * few missed ticks are run and the rest are skipped. Otherwise the node would see its election timeout pass before it
+ * read the messages in its sockets, and would start a needless election.
  */
 internal sealed class TickClock
 {
-    // The maximum number of missed ticks that are made up, in addition to those that the loop postponed on purpose. By
+    // The maximum number of missed ticks that are run late, in addition to those that the loop postponed on purpose. By
     // default that is 100 ms, far below an election timeout.
     public const int MaxAtOnce = 10;
 

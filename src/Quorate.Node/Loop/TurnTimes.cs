@@ -11,6 +11,7 @@ namespace Quorate.Node.Loop;
 internal sealed class TurnTimes
 {
     private readonly Dictionary<ShardId, EntryTimes> _shards = [];
+    // The cached timestamp of the requests that complete together; 0 if it has not been read yet.
     private long _done;
 
     public long Turn { get; private set; }

@@ -40,7 +40,7 @@ internal static class LinkFrame
     private const int CheckedOffset = 12;
     private const byte Version = 2;
 
-    // This only copies. Seal computes the CRCs later, on the thread that writes the frame.
+    // This only copies. WriteChecksums computes the CRCs later, on the thread that writes the frame.
     public static void Append(ByteWriter to, LinkFrameKind kind, ReadOnlySpan<byte> payload)
     {
         to.U32((uint)payload.Length + 1);

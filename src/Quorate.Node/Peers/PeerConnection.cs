@@ -37,8 +37,8 @@ internal sealed class PeerConnection : IDisposable
     // Set once an event loop has found a malformed frame. The connection's remaining frames are then discarded.
     public bool IsPoisoned { get; set; }
 
-    // The last period (half a heartbeat interval) in which NodeCore.LoopsFor passed a frame to the system loop as proof
-    // that the peer is alive. Only the reader's thread uses it.
+    // Event loop 0 tracks which peers are alive, so NodeCore.LoopsFor passes it at least one received frame per period
+    // (half a heartbeat interval). This is the last period in which it did so. Only the reader's thread uses it.
     public long LastLivenessPeriod { get; set; } = -1;
 
     public long MillisecondsSilent => Environment.TickCount64 - Volatile.Read(ref _lastHeard);

@@ -58,7 +58,7 @@ internal readonly record struct PeerIdentity(ClusterId Cluster, NodeId Node, ulo
  * replayed. None of this is authentication, which only mutual TLS provides (PeerTls).
  *
  * A Question frame in place of the Hello is a one-off request (PeerInquiry). A connection for forwarded requests
- * (calls) or bulk data also begins with a Question, which has ForCalls, the purpose and the fields of a Hello. The
+ * (calls) or bulk data also begins with a Question, which has CallsMarker, the purpose and the fields of a Hello. The
  * Answer then carries the Welcome. A release without such connections sends an empty answer, as it does to any unknown
  * question.
  */

@@ -25,7 +25,9 @@ internal sealed class PeerLink
     private readonly object _receiveGate = new();
     private readonly PeerOptions _options;
     private readonly IPeerReceiver _receiver;
+    // Called with a null reason when a connection is attached, and with the reason when it is detached.
     private readonly Action<PeerLink, PeerConnection, string?> _changed;
+    // Closes the separate connections on which the peer forwards client requests to this node.
     private readonly Action<NodeId> _endCalls;
     private readonly Thread _writer;
     private readonly SendQueue _queue;
@@ -110,7 +112,7 @@ internal sealed class PeerLink
 
             _droppedFrames++;
 
-            // A full bulk lane is not reported, as a disconnect, because that would disturb the replication of every
+            // A full bulk lane is not reported as a disconnect, because that would disturb the replication of every
             // shard. Raft detects the gap and resends.
             if (_hasReportedLoss || (_connection is not null && !_isClosing && !isSystem)) { return; }
             _hasReportedLoss = true; // A series of dropped frames is reported only once.

@@ -89,7 +89,7 @@ internal sealed partial class PeerNetwork : IDisposable
             _links = _links.Remove(peer);
         }
 
-        // A member is trusted to identify its clients, so a removed one must not forward any more requests.
+        // Members trust the client identities that peers forward, so a removed peer must not forward any more requests.
         EndCallsOf(peer);
         link.Abort();
     }

@@ -96,8 +96,9 @@ public sealed record PeerOptions
     public TimeSpan LogInterval { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Answers a question from a caller that need not be a peer (<see cref="PeerInquiry"/>). It must be thread-safe,
-    /// and return at most <see cref="MaxAnswerBytes"/>. Default: null, which refuses questions.
+    /// Answers a question (a one-off request on the peer port) from a caller that need not be a peer
+    /// (<see cref="PeerInquiry"/>). It must be thread-safe, and return at most <see cref="MaxAnswerBytes"/>. Default:
+    /// null, which refuses questions.
     /// </summary>
     public Func<ReadOnlyMemory<byte>, byte[]>? Answer { get; init; }
 

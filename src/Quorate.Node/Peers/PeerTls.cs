@@ -29,7 +29,8 @@ public static class PeerTls
     /// <summary>Returns a node's stream factory.</summary>
     /// <param name="certificates">The node's certificates.</param>
     /// <param name="listens">
-    /// True if the node's own peer URL is https. Each peer's address decides whether it is dialed with TLS.
+    /// True if the node accepts peers with TLS, because its own peer URL is https. Each peer's address decides whether
+    /// it is dialed with TLS.
     /// </param>
     public static PeerStreamFactory Streams(CertificateReloader certificates, bool listens) => (socket, dialed) =>
         dialed is { IsTls: true } ? Dial(socket, dialed, certificates)

@@ -47,7 +47,7 @@ internal sealed class SendQueue(long maxLaneBytes)
         return true;
     }
 
-    // Computes the checksums of the only queued frame, for a sender that writes it itself and then calls NoteSent.
+    // Computes the checksums of the only queued frame, for a sender that writes it itself and then calls MarkSent.
     public ReadOnlySpan<byte> SealOnlyFrame()
     {
         _partlySent = _system.HasFrames ? _system : _bulk;

@@ -4,7 +4,7 @@ namespace Quorate.Node.Tls;
 
 /// <summary>The period of validity of a certificate that a member uses.</summary>
 /// <param name="Side"><c>client</c> or <c>peer</c>.</param>
-/// <param name="Role"><c>server</c>, <c>client</c> (shown to other servers) or <c>ca</c>.</param>
+/// <param name="Role"><c>server</c>, <c>client</c> (presented to other servers) or <c>ca</c>.</param>
 /// <param name="File">The file that holds it.</param>
 /// <param name="Certificate">The certificate. For a chain, it is the one that expires first.</param>
 public sealed record CertificateValidity(string Side, string Role, string File, X509Certificate2 Certificate)
@@ -18,8 +18,8 @@ public sealed record CertificateValidity(string Side, string Role, string File, 
     public DateTimeOffset NotAfter => Certificate.NotAfter.ToUniversalTime();
 
     /// <summary>
-    /// True if less than two weeks and less than a fifth of its life remain. Issuers renew a short-lived certificate
-    /// earlier than that. The alert rule has the same condition.
+    /// True if less than two weeks and less than a fifth of its validity period remain. Issuers renew a short-lived
+    /// certificate earlier than that. The alert rule has the same condition.
     /// </summary>
     public bool ExpiresSoon(DateTimeOffset now) =>
         NotAfter - now < MaxNotice && NotAfter - now < (NotAfter - NotBefore) / 5;
