@@ -289,11 +289,13 @@ internal sealed class SetHistory
 
         public bool IsLost { get; set; }
 
+        /// <summary>The position of its add in the inferred order, or -1 if none is assigned.</summary>
         public int Rank { get; set; } = -1;
     }
 
     private sealed record SetRead(HistoryOperation Operation, List<Element> Seen);
 
+    // All cases of one violation: the operations of the first case, and the values of every case.
     private sealed class Finding
     {
         private readonly HistoryOperation[] _first;

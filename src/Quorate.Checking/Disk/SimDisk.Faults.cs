@@ -93,6 +93,8 @@ public sealed record SimCrash(int KeepPercent, int TearPercent, int KeepNamePerc
     public static readonly SimCrash Mixed = new(40, 20, 50);
 }
 
+// Fault injection for the simulated disk. Bytes and directory entries (names) are pending until they are synced, and a
+// crash may keep or lose them. Each counted file system call is an I/O event, which can be made to fail.
 public sealed partial class SimDisk
 {
     private bool _down;
@@ -178,8 +180,8 @@ public sealed partial class SimDisk
     }
 
     /// <summary>
-    /// Clears <see cref="Fault"/>, <see cref="FailAtEvent"/>, <see cref="CrashAtChange"/> and the quota. Lost or
-    /// corrupt data is not repaired.
+    /// Stops injecting faults: clears <see cref="Fault"/>, <see cref="FailAtEvent"/>, <see cref="CrashAtChange"/> and
+    /// the quota. Lost or corrupt data is not repaired.
     /// </summary>
     public void Mend()
     {
@@ -306,6 +308,7 @@ public sealed partial class SimDisk
         }
     }
 
+    /// <summary>Increases whenever open handles become invalid: on a crash, a process exit or an erase.</summary>
     internal int Incarnation { get; private set; }
 
     internal static bool Roll(Prng random, int percent) => percent switch

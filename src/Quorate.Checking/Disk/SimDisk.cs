@@ -325,6 +325,7 @@ public sealed partial class SimDisk : IFileSystem
         if (!file.Writable) { throw Refused(DiskFault.Failed, operation, file.Path, "it was opened for reading"); }
     }
 
+    // Makes a directory change visible. It stays pending until the directory is synced.
     private void Change(NameChange change)
     {
         change.ApplyTo(static directory => directory.Now);

@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Checking.Disk;
 
 /// <summary>
-/// A file's contents in two versions, current and durable, and the pending (written but not synced) sectors that a
-/// crash may keep or lose.
+/// The inode of a file on the simulated disk. It holds the contents in two versions, current and durable, and tracks
+/// the pending (written but not synced) sectors that a crash may keep or lose.
 /// </summary>
 /// <remarks>
 /// The two versions share pages by copy-on-write. A page of zeros is null, so a large zero-filled file needs almost no
@@ -218,6 +218,7 @@ internal sealed class SimFileNode : Inode
         _pending[number] = (byte)(_pending.GetValueOrDefault(number) | sectors);
     }
 
+    // Chooses the length that survives: the current one, the durable one, or, if the file grew, one in between.
     private long CrashLength(Prng random, SimCrash outcome)
     {
         if (Length == _durableLength || outcome.KeepPercent >= 100) { return Length; }

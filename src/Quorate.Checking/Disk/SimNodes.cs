@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Checking.Disk;
 
-/// <summary>A file or directory, independent of its names.</summary>
+/// <summary>A file or directory of the simulated disk, independent of its names.</summary>
 internal abstract class Inode
 {
     /// <summary>

@@ -1,12 +1,14 @@
 namespace Quorate.Checking.Live;
 
 /// <summary>
-/// Ten keys that the workload used during the same period (see <see cref="LoadPlan"/>), and all their operations. The
-/// lock of its <see cref="LiveVerdict"/> guards it.
+/// Ten keys that the generated workload (<see cref="LoadPlan"/>) used during the same period, and all operations on
+/// them. <see cref="LiveVerdict"/> checks each such set for linearizability on its own, and its lock guards the set.
 /// </summary>
 internal sealed class KeySet
 {
     private readonly List<LoadOperation> _operations = [];
+
+    // For each key: the revisions of acknowledged writes in increasing order, with the time of the acknowledgement.
     private readonly List<(long Revision, long At)>[] _acknowledged = [.. Enumerable.Range(0, LoadPlan.Keys).Select(static _ => new List<(long, long)>())];
     private int _checkedChanges;
     private int _open;

@@ -110,8 +110,8 @@ public sealed class LiveVerdict(Func<IReadOnlyList<LoadFault>> faults)
     }
 
     /// <summary>
-    /// Returns the keys to read once more after all faults are healed, and at the end
-    /// (<see cref="LoadPlan.ReadAgain"/>). Those reads reveal lost writes.
+    /// Returns the keys that need a final read (<see cref="LoadPlan.ReadAgain"/>), and resets the count of final reads.
+    /// The load reads these keys after all faults are healed and at the end of the run, to reveal lost writes.
     /// </summary>
     /// <param name="firstKey">Keys below this number are left out, because the load has deleted them.</param>
     public ImmutableArray<int> KeysToReadAgain(int firstKey = 0)

@@ -4,9 +4,10 @@ using System.Text.Json.Nodes;
 namespace Quorate.Checking.Live;
 
 /// <summary>
-/// The workload's statistics for the dashboard: counts, latencies, each node's outcomes in the last minute, and gaps. A
-/// gap is a period of at least 300 ms in which requests waited for the leader and none succeeded, or no write if one
-/// was waiting. The lock of its <see cref="LiveVerdict"/> guards it.
+/// The statistics of a generated workload, for the dashboard: counts, latencies, each node's outcomes in the last
+/// minute, and availability gaps. A gap is a period of at least 300 ms in which writes or linearizable reads were
+/// waiting and none succeeded. If a write is waiting, only a successful write ends the gap. The lock of
+/// <see cref="LiveVerdict"/> guards this object.
 /// </summary>
 internal sealed class LoadFigures
 {
@@ -16,6 +17,8 @@ internal sealed class LoadFigures
     private const int MaxGaps = 20;
 
     private readonly SortedDictionary<LoadKind, Counts> _kinds = [];
+
+    // For each half second and node: the numbers of successful, rejected, unknown and stale responses.
     private readonly SortedDictionary<long, SortedDictionary<string, int[]>> _spans = [];
     private readonly SortedDictionary<int, (long From, long To)> _gaps = [];
     private int _lastGap;

@@ -25,7 +25,10 @@ public enum LoadOutcome
 /// <param name="Revision">The revision of the write, or of the value that was read. 0 if there is none.</param>
 public readonly record struct LoadAnswer(LoadOutcome Outcome, int Value = 0, long Revision = 0);
 
-/// <summary>A request of the load and its outcome. Only <see cref="LiveVerdict"/> creates and updates it.</summary>
+/// <summary>
+/// A request of the generated workload, with its times and outcome. Only the linearizability checker
+/// (<see cref="LiveVerdict"/>) creates and updates it.
+/// </summary>
 public sealed class LoadOperation
 {
     internal LoadOperation(KeySet set, in LoadQuestion question, string node, int process, long now)

@@ -1,9 +1,10 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// The list-append model: each <c>txn</c> has steps that append a value to a list or read a whole list. The check is
-/// exact for serializability: a history passes if and only if some order of the committed transactions explains every
-/// response.
+/// Checks a history of transactions with the list-append model of Elle (Kingsbury and Alvaro, 2020). Each <c>txn</c>
+/// has steps that append a value to a list or read a whole list. The checker infers the dependencies between
+/// transactions from the reads, and reports cycles among them. The check is exact for serializability: a history passes
+/// if and only if some order of the committed transactions explains every response.
 /// </summary>
 internal sealed class AppendModel : IModel
 {

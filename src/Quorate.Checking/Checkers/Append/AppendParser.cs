@@ -2,7 +2,10 @@ using System.Text.Json;
 
 namespace Quorate.Checking.Checkers;
 
-/// <summary>Parses transactions, and detects the anomalies within a single transaction.</summary>
+/// <summary>
+/// Parses the transactions of a list-append history, whose steps append a value to a list or read a whole list. It also
+/// reports reads that contradict an earlier step of the same transaction.
+/// </summary>
 internal sealed class AppendParser
 {
     private readonly AppendFindings _findings;

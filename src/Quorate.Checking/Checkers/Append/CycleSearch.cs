@@ -15,6 +15,8 @@ internal sealed class CycleSearch
     private readonly DependencyGraph _graph;
     private readonly Dependency _kinds;
     private readonly bool _isAdjacentForbidden;
+
+    // The strongly connected component of each state. A state is encoded as node * 2 + flag.
     private readonly int[] _component;
 
     public CycleSearch(DependencyGraph graph, Dependency kinds, bool isAdjacentForbidden)
@@ -44,8 +46,8 @@ internal sealed class CycleSearch
     // Even in a large component, a few start nodes yield a readable cycle if they are near the anomaly.
     private const int MaxStarts = 8;
 
-    // Most edges point forward in time. Every cycle has one that does not, and the edge that points back furthest is
-    // the likely cause.
+    // Returns how far back in time the outgoing edges of a state point within its component, measured by request times.
+    // Most edges point forward in time, so the edge that points back furthest is the likely cause of a cycle.
     private long BackInTime(int state)
     {
         long max = long.MinValue;

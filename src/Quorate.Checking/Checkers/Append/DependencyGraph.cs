@@ -38,6 +38,8 @@ internal readonly record struct DependencyEdge(int From, int To, Dependency Kind
 internal sealed class DependencyGraph
 {
     private readonly List<DependencyEdge> _edges = [];
+
+    // The adjacency lists: the edges are sorted by source node, and this is the index of each node's first edge.
     private int[] _first = [];
     private DependencyEdge[] _sorted = [];
 
@@ -113,6 +115,7 @@ internal sealed class DependencyGraph
         }
     }
 
+    // The maximum number of anti-dependencies from one read in a lost update, which keeps the number of edges linear.
     private const int MaxDirectEdges = 64;
 
     private void Add(Transaction from, Transaction to, Dependency kind, ListAppend append)

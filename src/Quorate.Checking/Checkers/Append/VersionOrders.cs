@@ -7,7 +7,8 @@ namespace Quorate.Checking.Checkers;
 internal static class VersionOrders
 {
     /// <summary>
-    /// Reports the reads that no serial execution can produce, and computes each list's version order.
+    /// Reports the reads that no serial execution can produce, and computes each list's version order. The anomaly
+    /// names G1a and G1b are from Adya's thesis (1999).
     /// </summary>
     /// <returns>
     /// The transactions known to have committed: the acknowledged ones, and those of unknown outcome whose appends were

@@ -1,7 +1,9 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>
-/// Checks that, once a compaction is acknowledged, all later linearizable requests for revisions below it are rejected.
+/// Checks etcd's compaction guarantees in a client history. Once a compaction is acknowledged, later linearizable reads
+/// below its revision, and later compactions at or below it, must be rejected. So must the compaction of a future
+/// revision.
 /// </summary>
 internal static class CompactionRules
 {

@@ -8,6 +8,7 @@ namespace Quorate.Checking.Checkers.Etcd;
 /// <param name="jumps">The last revision before each jump and the first one after it, oldest first.</param>
 internal sealed class EpochJumps((long Last, long First)[] jumps)
 {
+    // Only a revision that is derived from a Unix time in microseconds is this large.
     private const long MinFirst = 1L << 50;
     private const long MinJump = 500_000; // Epochs are at least a second apart.
     private const int MaxNumberings = 256;
@@ -28,6 +29,8 @@ internal sealed class EpochJumps((long Last, long First)[] jumps)
         foreach ((long before, long after) in seen.Zip(seen.Skip(1)))
         {
             if (after < MinFirst || after - before < MinJump) { continue; }
+
+            // The first revision of an epoch is a multiple of 1,000, but no client need have observed it.
             long first = after - (after % 1000);
             choices = choices.SelectMany(
                 _ => Enumerable.Range(0, unknown + 1),
@@ -74,9 +77,11 @@ internal sealed class EpochJumps((long Last, long First)[] jumps)
 
     private bool IsSkipped(long revision) => jumps.Any(jump => revision > jump.Last && revision < jump.First);
 
+    // Returns the new number of a revision. A skipped revision maps to the last one before its jump.
     private long AtOrBefore(long revision) =>
         revision - jumps.Sum(jump => Math.Max(0, Math.Min(revision, jump.First - 1) - jump.Last));
 
+    // Returns the new number of a revision. A skipped revision maps to the first one after its jump.
     private long AtOrAfter(long revision) => AtOrBefore(revision) + (IsSkipped(revision) ? 1 : 0);
 
     private EtcdRequest Renumber(EtcdRequest request) => request switch

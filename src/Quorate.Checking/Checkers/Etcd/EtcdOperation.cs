@@ -15,7 +15,7 @@ internal sealed record EtcdOperation(HistoryOperation Source, EtcdRequest Reques
     /// <summary>The revision in the response, or 0 if there is none.</summary>
     public long Revision => Response?.Revision ?? 0;
 
-    /// <summary>True if the operation created its revision.</summary>
+    /// <summary>True if the operation changed the store, and thus created the revision in its response.</summary>
     public bool Wrote => Response is { Wrote: true };
 
     /// <summary>True if the operation may write and its outcome is unknown.</summary>

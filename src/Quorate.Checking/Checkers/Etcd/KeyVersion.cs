@@ -1,6 +1,9 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
-/// <summary>The state of a key from one revision on: a version, or its absence.</summary>
+/// <summary>
+/// The state of an etcd key from one revision on, as the checker reconstructs it from a history: either a version of
+/// the key, or its absence. Some fields may be unknown until a response reveals them.
+/// </summary>
 internal sealed class KeyVersion
 {
     /// <summary>The revision at which this state began.</summary>

@@ -54,6 +54,7 @@ internal sealed class Observations
             candidates.Add(gap, possible);
         }
 
+        // Each write creates at most one revision, so assigning it may leave another revision with a single candidate.
         while (true)
         {
             long[] certain = [.. candidates.Where(c => c.Value.Count == 1).Select(c => c.Key)];

@@ -135,8 +135,8 @@ internal sealed class ResponseRules(StoreTable table, Findings findings)
         op,
         seenBy);
 
-    // Walks the span's keys and the response's keys in parallel. With a limit, the caller handles the keys after the
-    // last returned one.
+    // Compares the returned keys with the keys of the span. Returns false if it reported a violation. Otherwise
+    // [keyIndex, end) are the table indexes that were not examined because the limit was reached.
     private bool CheckKeys(EtcdOperation op, KeySpan span, EtcdKv[] kvs, long limit, long revision, out int rest, out int end)
     {
         (rest, end) = span.Among(table.Keys);
@@ -217,6 +217,7 @@ internal sealed class ResponseRules(StoreTable table, Findings findings)
         table[key].By,
         op);
 
+    // Adds the keys of an index range that certainly exist to min, and those that may exist to max.
     private void Count(int from, int to, ref long min, ref long max)
     {
         for (int key = from; key < to; key++)

@@ -18,6 +18,8 @@ internal sealed class RevisionOrder
 
     private readonly Findings _findings;
     private readonly EtcdOperation[] _byRevision;
+
+    // For each index of _byRevision: the operation at that index or a later one that returned first.
     private readonly EtcdOperation[] _firstObserver;
 
     /// <param name="operations">All operations of the history.</param>

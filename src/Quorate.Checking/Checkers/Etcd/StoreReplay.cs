@@ -10,6 +10,9 @@ internal sealed class StoreReplay
     private readonly Observations _observations;
     private readonly StoreTable _table;
     private readonly ResponseRules _rules;
+
+    // The reads and the requests that changed nothing, which wait until the replay reaches their revision. They are
+    // ordered by revision, then by request time.
     private readonly PriorityQueue<(EtcdOperation By, EtcdRequest Request, EtcdResponse Response), (long, long)> _reads = new();
 
     /// <param name="order">The writes and the missing revisions, already validated.</param>

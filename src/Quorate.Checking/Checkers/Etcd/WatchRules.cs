@@ -65,6 +65,8 @@ internal sealed class WatchRules
     // `changes` are the changes that the watch must deliver, in revision order.
     private sealed class WatchStream(EtcdOperation opened, EtcdRequest.Watch request, Change[] changes, long compacted, Findings findings)
     {
+        // In order of arrival: progress notifications, with their revision in Notice, and the events of one revision
+        // each, with 0 in Notice.
         private readonly List<(EtcdOperation By, long Notice, EtcdEvent[] Events)> _received = [];
         private int _next;
         private long _last;

@@ -13,7 +13,7 @@ public enum HistoryOutcome
     Unknown,
 }
 
-/// <summary>One operation of a client: its request and its completion.</summary>
+/// <summary>One operation in a recorded client history: a request event, paired with its completion event.</summary>
 public sealed class HistoryOperation
 {
     /// <summary>Creates an operation that has not completed.</summary>

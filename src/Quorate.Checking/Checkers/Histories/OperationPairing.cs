@@ -1,7 +1,8 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Pairs each request with its completion. A process has at most one open operation, and none after an unknown outcome.
+/// Pairs each request event of a history with its completion event. A process is one logical client, as in Jepsen. It
+/// has at most one operation in flight, and may send no request after an unknown outcome.
 /// </summary>
 internal sealed class OperationPairing
 {
@@ -72,6 +73,7 @@ internal sealed class OperationPairing
     {
         public HistoryOperation? Open { get; set; }
 
+        /// <summary>True after an unknown outcome, when the process number may not be used again.</summary>
         public bool IsRetired { get; set; }
 
         public long Time { get; set; }

@@ -127,10 +127,13 @@ internal sealed class LeaseModel : IModel
 
         public long Keys { get; set; }
 
+        /// <summary>The earliest time at which the lease may expire.</summary>
         public long Until { get; private set; }
 
+        /// <summary>The grant or renewal that determines <see cref="Until"/>.</summary>
         public HistoryOperation? Extended { get; private set; }
 
+        /// <summary>The last operation that revoked the lease or found it gone, or null.</summary>
         public HistoryOperation? GoneBy { get; set; }
 
         public bool MayBeRevoked { get; set; }

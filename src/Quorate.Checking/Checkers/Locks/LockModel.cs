@@ -169,6 +169,7 @@ internal sealed class LockModel : IModel
         return (operation, $"{operation.Function} {operation.Key}" + (members.Has("token") ? $": token {members.Number("token")}" : ""));
     }
 
+    /// <summary>The interval in which one client certainly held a lock.</summary>
     private sealed class Hold(HistoryOperation acquire, long from)
     {
         public HistoryOperation Acquire { get; } = acquire;

@@ -46,7 +46,10 @@ internal sealed class LogModel : IModel
     }
 }
 
-/// <summary>The operations on one partition.</summary>
+/// <summary>
+/// Collects and checks the operations on one partition. A record is known to exist once its send is acknowledged or a
+/// read returns it. The tuple field <c>By</c> is that operation, the record's witness.
+/// </summary>
 internal sealed class LogPartition(string name, Findings findings)
 {
     private readonly Dictionary<string, HistoryOperation> _sends = [];
@@ -337,5 +340,6 @@ internal sealed class LogPartition(string name, Findings findings)
         _ => $"{operation.Function}: {Values.List([.. Records(operation.Completion!).Select(r => $"{r.Offset}={r.Value}")], shown: 5)}",
     });
 
+    // A poll or drain with its records, or an assign with the offset at which the consumer starts.
     private sealed record LogRead(HistoryOperation Operation, (long Offset, string Value)[] Records, long? From);
 }

@@ -220,6 +220,7 @@ internal sealed class OneQueue(string name, Findings findings)
         /// </summary>
         public void StaysUntil(long time) => PresentUntil = Math.Max(PresentUntil, time);
 
+        /// <summary>Narrows the two time bounds with an operation that returned this element.</summary>
         public void SeenBy(HistoryOperation operation)
         {
             PushedBy = Math.Min(PushedBy, operation.Returned);

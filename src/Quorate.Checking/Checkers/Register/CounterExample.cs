@@ -2,7 +2,8 @@ namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// Shrinks a non-linearizable register history to a small counterexample. Every reduction step preserves
-/// linearizability, so a reduced history that fails proves that the original fails.
+/// linearizability, so a reduced history that fails proves that the original fails. A swap is a successful
+/// compare-and-set, and a mismatch is a failed one.
 /// </summary>
 internal sealed class CounterExample
 {
@@ -86,6 +87,9 @@ internal sealed class CounterExample
     {
         var suffix = operations
             .Where(o => o.Invoked >= start || (o.Returned >= start && o.Sets)).Select(o => o.Invoked >= start ? o : WithUnknownOutcome(o)).ToList();
+
+        // The values that the register may hold at the start, each with its last writer. int.MaxValue stands for any
+        // value that the suffix does not mention.
         var before = new SortedDictionary<int, HistoryOperation?> { [RegisterOperation.Nothing] = null, [int.MaxValue] = null };
         foreach (RegisterOperation o in operations.Where(o => o.Sets && o.Invoked < start).OrderBy(o => o.Invoked)) { before[o.Value] = o.Source; }
         HashSet<int> wanted = [int.MaxValue, .. suffix.Where(o => o.Kind != RegisterKind.Write).Select(o => o.Seen)];
@@ -119,6 +123,7 @@ internal sealed class CounterExample
         return remaining;
     }
 
+    // Returns one group for each read and each mismatch. They change nothing, so each can be removed on its own.
     private static List<HashSet<RegisterOperation>> Observations(IReadOnlyList<RegisterOperation> operations) =>
         [.. operations.Where(o => !o.Sets).Select(o => new HashSet<RegisterOperation>(ReferenceEqualityComparer.Instance) { o })];
 

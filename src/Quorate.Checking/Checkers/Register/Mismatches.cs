@@ -1,6 +1,9 @@
 namespace Quorate.Checking.Checkers;
 
-/// <summary>Inserts failed compare-and-sets into a linearization that was found without them.</summary>
+/// <summary>
+/// Inserts failed compare-and-sets (mismatches) into a linearization of a register that was found without them. Each
+/// needs a position that respects real time, and at which the register does not hold the expected value.
+/// </summary>
 internal static class Mismatches
 {
     /// <summary>True if all can be inserted. If not, another linearization may still admit them.</summary>
@@ -10,7 +13,7 @@ internal static class Mismatches
     {
         if (mismatches.Length == 0) { return true; }
 
-        // Position p is after p operations. The register holds value[p] there, and until just before position until[p].
+        // Position p is after p operations. The register holds value[p] from there until just before valueEnd[p].
         int count = order.Length;
         int[] value = new int[count + 1];
         for (int i = 0; i < count; i++) { value[i + 1] = order[i].Sets ? order[i].Value : value[i]; }

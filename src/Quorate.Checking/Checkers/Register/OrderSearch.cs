@@ -3,8 +3,10 @@ using Quorate.Core;
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Searches for a linearization, even if values repeat. This is Wing and Gong's depth-first search with Lowe's
-/// memoization ("Testing for linearizability", 2017). The worst case is exponential, so the search is bounded.
+/// Searches for a linearization of one register, even if values repeat. This is Wing and Gong's depth-first search with
+/// Lowe's memoization ("Testing for linearizability", 2017). The calls and returns are the nodes of a linked list in
+/// time order. Placing an operation appends it to the linearization and unlinks its nodes. The worst case is
+/// exponential, so the search is bounded.
 /// </summary>
 internal sealed class OrderSearch
 {
@@ -27,6 +29,8 @@ internal sealed class OrderSearch
     private readonly HashSet<(UInt128 Placed, int Value)> _visited = [];
     private readonly Stack<(int Operation, int Value, bool IsForced)> _path = new();
     private readonly long[] _returnTime; // For each node: the time of a return, or -1 for a call.
+
+    // The latest return time at which the search had to backtrack, or -1.
     private long _stuckAt = -1;
     private UInt128 _placed;
     private int _value;

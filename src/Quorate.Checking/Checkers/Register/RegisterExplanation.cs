@@ -1,6 +1,9 @@
 namespace Quorate.Checking.Checkers;
 
-/// <summary>Explains, in text and with a diagram, why a register's history is not linearizable.</summary>
+/// <summary>
+/// Explains, in text and with a diagram, why a register's history is not linearizable. It also names the anomaly, such
+/// as a stale read or a lost update. A swap is a successful compare-and-set, and a mismatch is a failed one.
+/// </summary>
 internal static class RegisterExplanation
 {
     /// <summary>Shrinks the history to a counterexample and explains that.</summary>

@@ -66,6 +66,8 @@ internal static class Zones
         // Any remaining operation observed a value that was never written, or belongs to a cycle of swaps.
         return placed == operations.Length ? blocks : null;
 
+        // Extends the block with the reads of a value, the swap that replaced it, and so on, and then stores the block.
+        // Returns false if that order contradicts real time.
         bool Add(Block block, int value)
         {
             while (true)

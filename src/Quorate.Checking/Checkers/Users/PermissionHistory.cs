@@ -2,7 +2,11 @@ using System.Text.Json;
 
 namespace Quorate.Checking.Checkers;
 
-/// <summary>The history of one user's permission for one group of keys, and of the operations that needed it.</summary>
+/// <summary>
+/// Checks the history of one user's permission for one group of keys. The operations <c>allow</c> and <c>forbid</c>
+/// grant and revoke the permission. <c>write</c> and <c>look</c> (a read) need it. <c>final</c> is a read at the end of
+/// the run, which returns the value and revision of every write that took effect.
+/// </summary>
 internal sealed class PermissionHistory
 {
     private readonly string _name;
@@ -107,6 +111,7 @@ internal sealed class PermissionHistory
     private static bool IsDenied(HistoryOperation operation) =>
         operation.Outcome == HistoryOutcome.Failed && Members(operation.Completion!).Flag("denied");
 
+    // Returns the revision of each write that took effect, by its value.
     private static Dictionary<long, long> Effects(HistoryOperation final) => final.Completion!.Value switch
     {
         { ValueKind: JsonValueKind.Array } list when list.EnumerateArray().All(static pair => pair.ValueKind == JsonValueKind.Array && pair.GetArrayLength() == 2) =>
